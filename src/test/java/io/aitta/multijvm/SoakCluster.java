@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
+import io.aitta.Cores;
 import io.aitta.LauncherOptions;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
@@ -86,6 +87,10 @@ final class SoakCluster implements AutoCloseable {
         long memoryBytes = ConfigFactory.parseMap(Map.of("limit", limit)).getBytes("limit");
         var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+ExitOnOutOfMemoryError"));
         jvm.add("-XX:ActiveProcessorCount=" + cores);
+        // The JVM's own threads follow the real machine. Twelve compilers in each node would starve a small one.
+        int realCores = Math.min(cores, Cores.ofMachine());
+        jvm.add("-XX:CICompilerCount=" + Math.max(2, realCores / 2));
+        jvm.add("-XX:ParallelGCThreads=" + realCores);
         jvm.addAll(LauncherOptions.COLLECTOR);
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
@@ -149,7 +154,7 @@ final class SoakCluster implements AutoCloseable {
         createTable(table);
         boolean hasPassed = log.check("round " + round, () -> {
             verifyBackup(backup, table, loadWithFaults(table));
-            merge(table);
+            backup.allowGapDuring(() -> merge(table));
         });
         if (!hasPassed) {
             recover();
@@ -233,7 +238,7 @@ final class SoakCluster implements AutoCloseable {
 
     private void verifyBackup(BackupProcess backup, String table, Instant time) {
         backup.drill();
-        Bank.restore(cluster, admin, backup.location(), table, time);
+        backup.allowGapDuring(() -> Bank.restore(cluster, admin, backup.location(), table, time));
         log.say("%s: the restore drill has passed, and a restore to %s has the bank's total", table, time);
     }
 

@@ -309,8 +309,7 @@ final class NodePipeline {
             var reason = CloseReason.of(status, trailers);
             closeReason = reason;
             if (!connected.get()) {
-                // Reset the backoff, or the channel would wait for up to two minutes before it connects again.
-                connection.channel().resetConnectBackoff();
+                Transport.prepareToReconnect(connection.channel(), status);
             }
             endAll(reason);
             if (lastId == 0 && !isOutdated()) {

@@ -164,8 +164,7 @@ public final class Transport implements AutoCloseable {
                     return;
                 }
                 if (!sent.get()) {
-                    // Reset the backoff, or the channel would wait for up to two minutes before it connects again.
-                    channel.resetConnectBackoff();
+                    prepareToReconnect(channel, status);
                 }
                 Status failure =
                         status.isOk() ? Status.INTERNAL.withDescription("a response without a message") : status;
@@ -198,6 +197,9 @@ public final class Transport implements AutoCloseable {
 
             @Override
             public void onClose(Status status, Metadata trailers) {
+                if (!sent.get()) {
+                    prepareToReconnect(channel, status);
+                }
                 Status why = connection.streamClosed(status);
                 observer.ended(credentials.renewAfter(Failures.of(why, trailers, sent.get(), false, node)));
             }
@@ -226,6 +228,18 @@ public final class Transport implements AutoCloseable {
         }
     }
 
+    /** Lets the next call connect at once, after a call has failed before it was sent. */
+    static void prepareToReconnect(ManagedChannel channel, Status failure) {
+        if (failure.getCode() == Status.Code.INTERNAL) {
+            // After an unexpected exception, a channel "panics" and fails all calls for good. The next call replaces
+            // it.
+            channel.shutdown();
+        } else {
+            // Otherwise the channel would wait for up to two minutes.
+            channel.resetConnectBackoff();
+        }
+    }
+
     static <Q, R> void start(
             ClientCall<Q, R> call, Metadata headers, Q request, int responses, ClientCall.Listener<R> listener) {
         call.start(listener, headers);
@@ -242,12 +256,15 @@ public final class Transport implements AutoCloseable {
 
     /** Returns the connection for calls and for the streaming session. */
     CallConnection connection(Endpoint node) {
-        CallConnection connection = connections.computeIfAbsent(
-                node,
-                added -> new CallConnection(channelTo(added)
-                        .keepAliveTime(10, TimeUnit.SECONDS)
-                        .keepAliveTimeout(5, TimeUnit.SECONDS)
-                        .build()));
+        CallConnection connection = connections.compute(node, (any, existing) -> {
+            if (existing != null && (closed || !existing.channel().isShutdown())) {
+                return existing;
+            }
+            return new CallConnection(channelTo(node)
+                    .keepAliveTime(10, TimeUnit.SECONDS)
+                    .keepAliveTimeout(5, TimeUnit.SECONDS)
+                    .build());
+        });
         if (closed) {
             connection.channel().shutdownNow();
         }

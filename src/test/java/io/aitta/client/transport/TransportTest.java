@@ -21,6 +21,7 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
 import io.grpc.Server;
 import io.grpc.Status;
+import io.grpc.SynchronizationContext;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -46,6 +47,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.platform.commons.support.HierarchyTraversalMode;
+import org.junit.platform.commons.support.ReflectionSupport;
 
 /** Tests calls in a streaming session, against a fake node that responds, delays or fails as each test needs. */
 @Timeout(60)
@@ -81,6 +84,26 @@ class TransportTest {
         server.shutdownNow();
         assertThat(server.awaitTermination(10, TimeUnit.SECONDS)).isTrue();
         executor.shutdown();
+    }
+
+    @Test
+    void aChannelThatHasPanickedIsReplaced() throws Exception {
+        // gRPC panics if a task of the channel throws, as it does if a socket is closed before its options are set.
+        var context = (SynchronizationContext)
+                field(field(transport.connection(endpoint()).channel(), "delegate"), "syncContext");
+        context.execute(() -> {
+            throw new IllegalStateException("a planted panic");
+        });
+
+        eventually(() -> transport.ping(endpoint()).toCompletableFuture().join());
+        assertThat(get("after", LONG).join().getValue().toStringUtf8()).isEqualTo("after");
+    }
+
+    private static Object field(Object object, String name) throws Exception {
+        var field = ReflectionSupport.findFields(
+                        object.getClass(), any -> any.getName().equals(name), HierarchyTraversalMode.BOTTOM_UP)
+                .get(0);
+        return ReflectionSupport.tryToReadFieldValue(field, object).get();
     }
 
     @Test

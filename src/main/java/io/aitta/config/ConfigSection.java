@@ -77,14 +77,22 @@ public final class ConfigSection {
 
     /** A size that may exceed 2 GiB. */
     public long longBytes(String key, long min, long max) {
-        String expected = String.format(Locale.ROOT, "a size from %,d to %,d bytes, such as \"512 KiB\"", min, max);
+        String expected =
+                String.format(Locale.ROOT, "a size from %,d to %,d bytes; units are KiB, MiB and GiB", min, max);
         return between(min, max, key, expected, root::getBytes);
     }
 
-    /** A duration such as {@code 5 s}. */
+    /** A duration such as {@code 5 s}. Only 0 needs no unit. */
     public Duration duration(String key, Duration min, Duration max) {
         String expected = "a time from " + spell(min) + " to " + spell(max) + ", with a unit: ms, s, m, h or d";
+        requireUnit(key, expected);
         return between(min, max, key, expected, root::getDuration);
+    }
+
+    /** Rejects a bare number other than 0, which the configuration library would take for milliseconds or bytes. */
+    public void requireUnit(String key, String expected) {
+        String value = read(key, expected, root::getString).strip();
+        require(!value.matches("[0-9.]*[1-9][0-9.]*"), key, expected);
     }
 
     public List<String> strings(String key) {

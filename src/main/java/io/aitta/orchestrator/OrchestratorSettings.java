@@ -71,20 +71,23 @@ public record OrchestratorSettings(
                 SETTLE,
                 DUPLICATE_GRACE,
                 MAX_QUEUED_CHANGES,
-                config.getDuration("aitta.orchestrator.report-window"),
+                orchestrator.duration("report-window", Duration.ZERO, Duration.ofMinutes(1)),
                 META_TIMEOUT,
                 META_RETRY_DELAY,
                 new Reconciler.Settings(
                         orchestrator.integer("max-concurrent-moves", 1, 1_000),
                         orchestrator.integer("max-moves-per-node", 1, 1_000),
                         MAX_CONCURRENT_TRANSFERS,
-                        config.getDuration("aitta.orchestrator.repair-after").toNanos(),
-                        config.getDuration("aitta.orchestrator.return-primary-after")
-                                .toNanos(),
-                        config.getDuration("aitta.orchestrator.target-timeout").toNanos(),
+                        waitNanos(orchestrator, "repair-after"),
+                        waitNanos(orchestrator, "return-primary-after"),
+                        waitNanos(orchestrator, "target-timeout"),
                         SLOW_DOWN_AFTER.toNanos(),
                         orchestrator.flag("auto-balance"),
                         splits(config)));
+    }
+
+    private static long waitNanos(ConfigSection section, String key) {
+        return section.duration(key, Duration.ZERO, Duration.ofDays(36_500)).toNanos();
     }
 
     public static SplitPolicy.Settings splits(Config config) {

@@ -134,6 +134,7 @@ class SettingsTest {
                 "aitta.node.seeds | a | HOST:PORT of other nodes",
                 "aitta.node.seeds | a:0 | HOST:PORT of other nodes",
                 "aitta.grpc.default-deadline | soon | a time from 1 ms to 3600 s",
+                "aitta.grpc.default-deadline | 300 | a time from 1 ms to 3600 s, with a unit",
                 "aitta.grpc.default-deadline | 2 minutes | no longer than aitta.grpc.max-deadline",
                 "aitta.limits.value-bytes | 257 MiB | a size from 1 to 268,435,456 bytes",
                 "aitta.limits.request-bytes | 1 KiB | auto, or at least four times key-bytes",

@@ -33,13 +33,14 @@ public record RetentionSettings(double percent, long bytes, Duration keepAge) {
     public static RetentionSettings read(ConfigSection replication) {
         var keepAge = replication.duration("keep-age", Duration.ofSeconds(1), Duration.ofDays(36_500));
         String size = replication.string(SIZE);
+        String expected = "a percentage from 0% to 50%, or a size such as \"20 GiB\"";
         if (!size.contains("%")) {
+            replication.requireUnit(SIZE, expected);
             return new RetentionSettings(0, replication.longBytes(SIZE, 0, 1L << 50), keepAge);
         }
         var matcher = PERCENTAGE.matcher(size);
         double percent = matcher.matches() ? Double.parseDouble(matcher.group(1)) : -1;
-        replication.require(
-                percent >= 0 && percent <= 50, SIZE, "a percentage from 0% to 50%, or a size such as \"20 GiB\"");
+        replication.require(percent >= 0 && percent <= 50, SIZE, expected);
         return new RetentionSettings(percent, 0, keepAge);
     }
 

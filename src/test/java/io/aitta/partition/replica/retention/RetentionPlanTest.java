@@ -109,6 +109,8 @@ class RetentionPlanTest {
         assertThat(settings("10%").configuredBytes(100 * GIB, true)).isEqualTo(256 * MIB);
         assertThat(settings("20 GiB").configuredBytes(100 * GIB, true)).isEqualTo(20 * GIB);
         assertThatThrownBy(() -> settings("80%")).hasMessageContainingAll("retention-size", "from 0% to 50%");
+        assertThatThrownBy(() -> settings("20")).hasMessageContainingAll("retention-size = 20", "a percentage");
+        assertThat(settings("0").configuredBytes(100 * GIB, false)).isZero();
         assertThatThrownBy(() -> settings("plenty")).hasMessageContainingAll("retention-size", "a size");
     }
 

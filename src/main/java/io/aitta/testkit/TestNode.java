@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 public class TestNode {
     /** The JVM options for a small node that starts quickly, at the cost of peak throughput. */
     public static final List<String> DEFAULT_JVM_OPTIONS =
-            List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
+            List.of("-Xms256m", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
 
     /** How long to wait for a node to become ready. It is generous, because build machines are often overloaded. */
     static final Duration READY_TIMEOUT = Duration.ofMinutes(2);

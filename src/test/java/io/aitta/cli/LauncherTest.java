@@ -162,6 +162,7 @@ class LauncherTest {
                     AITTA_JAVA_OPTS   | -Xmx12g                    | UseG1GC=true MinHeapSize=805306368 MaxNewSize=536870912
                     AITTA_JAVA_OPTS   | -Xmx256m                   | UseG1GC=true MaxNewSize=67108864
                     JDK_JAVA_OPTIONS  | -XX:MaxRAM=1g              | UseG1GC=true MaxHeapSize=536870912
+                    JAVA_TOOL_OPTIONS | -XX:MaxRAM=4g -XX:MaxRAMPercentage=25 | MaxHeapSize=1073741824 MaxNewSize=268435456
                     AITTA_JAVA_OPTS   | -XX:ActiveProcessorCount=1 | UseG1GC=true
                     AITTA_JAVA_OPTS   | -Xmx4g -Xms128m            | MinHeapSize=134217728
                     AITTA_JAVA_OPTS   | -Xmx4g -Xms1g              | MinHeapSize=1073741824
@@ -191,11 +192,21 @@ class LauncherTest {
         "AITTA_JAVA_OPTS,   -XX:+UseG1GC,       UseSerialGC=true MaxHeapSize=1073741824",
         "JAVA_TOOL_OPTIONS, -XX:+UseG1GC,       UseG1GC=true MaxHeapSize=1073741824",
         "JDK_JAVA_OPTIONS,  -XX:+UseParallelGC, UseParallelGC=true",
-        "JAVA_TOOL_OPTIONS, -Xms2g -Xmx2g,      UseSerialGC=true MaxHeapSize=2147483648"
+        "JAVA_TOOL_OPTIONS, -Xms2g -Xmx2g,      UseSerialGC=true MaxHeapSize=2147483648",
+        "JAVA_TOOL_OPTIONS, '-Xmx4g\n-Xms2g',   MaxHeapSize=4294967296",
+        "JAVA_TOOL_OPTIONS, -Xmx4g -Xmn2g,      MaxHeapSize=4294967296",
+        "JAVA_TOOL_OPTIONS, -XX:+UseG1GC -Xmx4g -XX:SoftMaxHeapSize=3g, MaxHeapSize=4294967296"
     })
     void aCommandStartsWithTheOptionsThatAllJvmsOfAContainerShare(String variable, String options, String flags)
             throws Exception {
         assertThat(realJvmFlags(variable, options, "get")).contains(flags.split(" "));
+    }
+
+    @Test
+    void aCommandStartsWithTheHeapThatAFileOfOptionsSets() throws Exception {
+        Path file = Files.writeString(dir.resolve("options"), "-Xms2g -Xmx2g");
+        // The variable cannot hold a path with a space unless the path is quoted.
+        assertThat(realJvmFlags("JDK_JAVA_OPTIONS", "@\"" + file + "\"", "get")).contains("MaxHeapSize=2147483648");
     }
 
     /** Returns the JVM's flags as NAME=VALUE, after checking that it has started without a warning. */

@@ -46,6 +46,18 @@ class LauncherIT {
     }
 
     @Test
+    void theCdsArchiveIsWrittenAlthoughTheEnvironmentSetsALargeHeap() throws IOException {
+        Files.createFile(installation.home().resolve("aitta-node.jsa"));
+        environment.remove("AITTA_JAVA_OPTS");
+        environment.put("JAVA_TOOL_OPTIONS", "-Xms512m -Xmx1g");
+        try (var quickstart = start("quickstart", "--nodes=1", "--base-port=" + port)) {
+            var result = quickstart.feed("set greeting hello\n").result();
+            assertThat(result.out()).as(result.err()).isEqualTo("OK\n");
+            assertThat(installation.home().resolve(ARCHIVE)).as(result.err()).isNotEmptyFile();
+        }
+    }
+
+    @Test
     void theCdsArchiveSurvivesAKilledWriterAndIsDroppedWhenItIsStale() throws IOException {
         // The marker of a failed dump saves the time of writing the nodes' archive, which QuickstartIT covers.
         Files.createFile(installation.home().resolve("aitta-node.jsa"));

@@ -156,7 +156,9 @@ public final class CdsArchive {
     private static int dump(Path classList, Path archive) throws IOException, InterruptedException {
         var command = new ArrayList<>(Jvm.command());
         // Only with G1 does the archive include heap objects. Since JDK 19 the other collectors can load them.
-        command.addAll(List.of("-Xshare:dump", "-XX:+UseG1GC", "-Xmx256m"));
+        command.addAll(List.of("-Xshare:dump", "-XX:+UseG1GC"));
+        // Both sizes, because the environment may set an initial heap above this limit.
+        command.addAll(List.of("-Xms256m", "-Xmx256m"));
         command.addAll(List.of("-XX:SharedClassListFile=" + classList, "-XX:SharedArchiveFile=" + archive));
         Process process = new ProcessBuilder(ChildJvmOptions.withOneCollector(command, System.getenv()))
                 .redirectErrorStream(true)

@@ -66,6 +66,7 @@ record Reporting(
     private NodeReport conditions() {
         return NodeReport.newBuilder()
                 .setSecurity(base.filesReport())
+                .setAppliedEpoch(link.view().appliedEpoch().value())
                 .setMembership(membership())
                 .setRetention(disk.retention().lastReport())
                 .setBackup(frontend.backups().progress())

@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import io.aitta.common.Release;
 import io.aitta.partition.replica.host.CriticalActors;
+import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.util.ArrayList;
@@ -24,6 +25,7 @@ public final class TopologyView {
     private final String remembered;
     private volatile Topology current;
     private volatile Topology onDisk;
+    private volatile Epoch applied;
     private final CompletableFuture<String> unsupported = new CompletableFuture<>();
     // This object's lock guards the lists and all calls of consumers, so each sees the epochs in order.
     private final List<Consumer<Topology>> consumers = new ArrayList<>();
@@ -32,6 +34,7 @@ public final class TopologyView {
     TopologyView(Topology first, String remembered) {
         current = first;
         onDisk = first;
+        applied = first.epoch();
         this.remembered = remembered;
     }
 
@@ -56,6 +59,14 @@ public final class TopologyView {
     /** Returns {@link Topology#EMPTY} before any topology is known. One volatile read. */
     public Topology current() {
         return current;
+    }
+
+    /**
+     * Returns the newest epoch that all {@linkplain #subscribe consumers} have processed. While they run, {@link #current} is
+     * already newer. One volatile read.
+     */
+    public Epoch appliedEpoch() {
+        return applied;
     }
 
     /**
@@ -137,6 +148,7 @@ public final class TopologyView {
         }
         current = topology;
         List.copyOf(consumers).forEach(consumer -> call(consumer, topology));
+        applied = topology.epoch();
     }
 
     private boolean accepts(String clusterId) {

@@ -164,13 +164,13 @@ record SettingsService(
         });
     }
 
-    /** Waits until the nodes that respond know a topology epoch, and returns the other nodes. */
+    /** Waits until the nodes that respond have applied a topology epoch, and returns the other nodes. */
     private CompletionStage<List<NodeId>> nodesBehind(long epoch, List<NodeId> nodes, long untilNanos) {
         return live.ofNodes(nodes, NodeQuery.getDefaultInstance(), List.of(), untilNanos)
                 .thenCompose(reports -> {
                     var behind = new ArrayList<>(nodes);
                     behind.removeIf(node -> reports.node(node)
-                            .filter(report -> report.getVitals().getEpoch() >= epoch)
+                            .filter(report -> report.getAppliedEpoch() >= epoch)
                             .isPresent());
                     if (behind.stream().allMatch(node -> reports.node(node).isEmpty())
                             || System.nanoTime() - untilNanos >= 0) {

@@ -3,17 +3,27 @@ package io.aitta.cli.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.api.Eventually;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
+import io.aitta.config.LiveSettings;
 import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.slf4j.LoggerFactory;
 
 /** Each change is sent to the first node, and observed on another. */
 @Tag("slow")
@@ -109,6 +119,37 @@ class ConfigCommandTest {
             work.run();
         } finally {
             ok("config reset quota.user.anyone");
+        }
+    }
+
+    @Test
+    void aChangeIsConfirmedOnlyWhenAllNodesHaveAppliedIt() {
+        var applied = new ConcurrentLinkedQueue<String>();
+        // A node logs a change while it applies the change. This appender delays the nodes, one after the other.
+        var slow = new AppenderBase<ILoggingEvent>() {
+            @Override
+            protected void append(ILoggingEvent event) {
+                Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(400));
+                applied.add(event.getFormattedMessage());
+            }
+        };
+        var logger = (Logger) LoggerFactory.getLogger(LiveSettings.class);
+        slow.start();
+        logger.setLevel(Level.INFO);
+        logger.addAppender(slow);
+        try {
+            var entries = new AtomicInteger(500);
+            // On a busy machine, the command may warn that a node has not confirmed the change in time.
+            Eventually.holds(() -> assertThat(shell.runLine("config set slow-log.entries " + entries.incrementAndGet())
+                            .err())
+                    .isEmpty());
+            assertThat(applied)
+                    .filteredOn(message -> message.contains("slow-log.entries is now " + entries.get()))
+                    .hasSize(3);
+        } finally {
+            logger.detachAppender(slow);
+            logger.setLevel(null);
+            ok("config reset slow-log.entries");
         }
     }
 

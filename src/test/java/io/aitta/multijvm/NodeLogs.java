@@ -6,10 +6,12 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
 import com.google.common.base.Throwables;
-import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.LocalTime;
 import org.slf4j.LoggerFactory;
 import org.slf4j.Marker;
@@ -30,6 +32,12 @@ final class NodeLogs extends TurboFilter {
 
     /** Sends the log of all threads that {@code start} creates to a file. */
     static void into(Path file, Runnable start) {
+        try {
+            Files.createDirectories(file.getParent());
+            Files.writeString(file, "", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
         FILE.set(file);
         try {
             start.run();
@@ -58,12 +66,11 @@ final class NodeLogs extends TurboFilter {
                         logger.getName().substring(logger.getName().lastIndexOf('.') + 1),
                         message.getMessage(),
                         cause == null ? "" : Throwables.getStackTraceAsString(cause));
-        // Unlike a channel, a stream also works on a thread that has been interrupted.
-        try (var out = new FileOutputStream(file.toFile(), true)) {
-            out.write(text.getBytes(StandardCharsets.UTF_8));
+        try {
+            Files.write(file, text.getBytes(StandardCharsets.UTF_8), StandardOpenOption.APPEND);
             return FilterReply.DENY;
         } catch (IOException deleted) {
-            // A thread that the whole JVM shares can outlive the node that has created it.
+            // A thread can outlive its node. It must not recreate the file while JUnit deletes the test's directory.
             return FilterReply.NEUTRAL;
         }
     }

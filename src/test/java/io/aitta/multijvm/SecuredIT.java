@@ -85,7 +85,8 @@ class SecuredIT {
         n3.begin(Optional.empty(), seeds, settings(ca, "n3", tokens, ca));
 
         try (var ops = client(ca, n1, admin);
-                var reading = client(ca, n2, reader)) {
+                var reading = client(ca, n2, reader);
+                var plaintext = inTheClear(n1)) {
             Await.until("the cluster serves", Cluster.READY_LIMIT, () -> {
                 assertThat(nodes)
                         .allSatisfy(node ->
@@ -96,7 +97,7 @@ class SecuredIT {
             assertThat(reading.table("default").get(KEY).await()).isPresent();
             assertThat(reasonOf(() -> reading.table("default").set(KEY, KEY).await()))
                     .isEqualTo("PERMISSION_DENIED");
-            assertThat(catchThrowable(() -> inTheClear(n1).admin().listNodes(ListNodesRequest.getDefaultInstance())))
+            assertThat(catchThrowable(() -> plaintext.admin().listNodes(ListNodesRequest.getDefaultInstance())))
                     .isInstanceOf(AittaException.class);
             assertHttp(ca, n1);
             assertRedis(ca, n1);
@@ -341,7 +342,8 @@ class SecuredIT {
     private static int healthCheck(TestCa trusted, ClusterNode node) throws Exception {
         var builder = new ProcessBuilder(
                         Path.of("deploy/docker/healthcheck").toAbsolutePath().toString(), "/ready")
-                .inheritIO();
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD);
         builder.environment()
                 .putAll(Map.of(
                         "AITTA_HOST", HOST,

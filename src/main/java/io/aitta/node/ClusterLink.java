@@ -47,7 +47,7 @@ record ClusterLink(
         var node = base.settings().node();
         var config = base.settings().config();
         var directory = base.directory();
-        var file = new ClusterFile(directory.path());
+        var file = base.opened(new ClusterFile(directory.path()));
         var probe = new PortProbe(NodeSystem.requireKnownHost(node.host()), config.getString(SOURCE_HOST));
         var peers = base.opened(peerConnections(base.settings(), base.security()));
         base.lifecycle().onAbort(peers::close);

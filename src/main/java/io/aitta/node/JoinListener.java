@@ -81,7 +81,6 @@ record JoinListener(
     @Override
     public void mustForgetCluster() {
         lifecycle.leave(new End.Restart(
-                "the cluster that it has waited for was replaced by a new one",
-                storage -> cluster.file().forgetCluster()));
+                "the cluster that it has waited for was replaced by a new one", NodeStorage::forgetCluster));
     }
 }

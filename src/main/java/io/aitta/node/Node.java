@@ -42,6 +42,7 @@ final class Node implements AutoCloseable {
 
     private final NodeBase base;
     private final Lifecycle lifecycle;
+    private final ClusterLink link;
     private final Frontend frontend;
     private final Optional<LostFileRecovery> lostFiles;
 
@@ -51,7 +52,7 @@ final class Node implements AutoCloseable {
         this.base = base;
         lifecycle = base.lifecycle();
         lostFiles = LostFileRecovery.open(base);
-        var link = ClusterLink.open(base);
+        link = ClusterLink.open(base);
         var cluster = followClusterFacts(base, link);
         var disk = new NodeDisk(base, cluster);
         var data = startDataPlane(base, link, disk, cluster, orchestrator);
@@ -183,6 +184,10 @@ final class Node implements AutoCloseable {
     /** The ports that the node has opened. */
     Ports ports() {
         return frontend.ports();
+    }
+
+    ClusterLink link() {
+        return link;
     }
 
     Optional<String> readinessProblem() {

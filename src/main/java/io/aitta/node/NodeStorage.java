@@ -193,6 +193,11 @@ final class NodeStorage implements AutoCloseable {
         }
     }
 
+    /** See {@link ClusterFile#forgetCluster}. */
+    void forgetCluster() {
+        new ClusterFile(dataDir).forgetCluster();
+    }
+
     private void open(Config journalConfig, Path storeDirectory) {
         var sizes = ReplicaSettings.read(live);
         journal = Journal.open(journalConfig, metrics, corruption);

@@ -1,5 +1,6 @@
 package io.aitta.orchestrator;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.NodeId;
 import io.aitta.config.ClusterVersionFile;
@@ -33,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * {@code successor.bin}. Each has a CRC32C (4 bytes, big endian) and
  * a record. Thread-safe; every method may block on the disk.
  */
-public final class ClusterFile {
+public final class ClusterFile implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ClusterFile.class);
     private static final int VERSION = 1;
 
@@ -42,6 +43,9 @@ public final class ClusterFile {
     private final Path topologyFile;
     private final Path oldAddressesFile;
     private final Path successorFile;
+
+    @GuardedBy("this")
+    private boolean isClosed;
 
     /** @param dataDir the node's data directory, which must exist */
     public ClusterFile(Path dataDir) {
@@ -114,6 +118,7 @@ public final class ClusterFile {
 
     /** Deletes the cluster and the cached topology, and returns when that is durable. Only for a node without replicas. */
     public synchronized void forgetCluster() {
+        requireOpen();
         try {
             Files.deleteIfExists(topologyFile);
             Files.deleteIfExists(clusterFile);
@@ -134,6 +139,7 @@ public final class ClusterFile {
     }
 
     public synchronized void cacheTopology(Topology topology) {
+        requireOpen();
         try {
             // Raise the version file before writing the topology, so that no older release starts on a topology that it
             // cannot use.
@@ -155,6 +161,23 @@ public final class ClusterFile {
     /** Replaces {@link #forgottenAddresses}, and returns when that is durable. */
     synchronized void forgetAddresses(Set<String> addresses) {
         replace(oldAddressesFile, String.join("\n", addresses).getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Waits for a write in progress, and makes all later writes throw {@link IllegalStateException}. A write that an
+     * actor has queued on a dispatcher can outlive the actor system, and must not reach the files of the node's next start.
+     * An instance that only one thread uses need not be closed.
+     */
+    @Override
+    public synchronized void close() {
+        isClosed = true;
+    }
+
+    @GuardedBy("this")
+    private void requireOpen() {
+        if (isClosed) {
+            throw new IllegalStateException("the node has stopped, and no longer writes to " + dataDir);
+        }
     }
 
     private static ClusterRecord encode(KnownCluster cluster) {
@@ -209,7 +232,9 @@ public final class ClusterFile {
                 + DataDirectory.RECOVERY_ADVICE);
     }
 
-    private static void replace(Path file, byte[] record) {
+    @GuardedBy("this")
+    private void replace(Path file, byte[] record) {
+        requireOpen();
         var content = ByteBuffer.allocate(Integer.BYTES + record.length);
         content.putInt(crc(record)).put(record);
         try {

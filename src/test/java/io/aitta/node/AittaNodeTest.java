@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.contentOf;
 
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
+import io.aitta.config.Directories;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
@@ -202,6 +203,22 @@ class AittaNodeTest {
         assertThatThrownBy(() -> start(builder))
                 .isInstanceOf(IllegalStateException.class)
                 .hasCauseInstanceOf(ClassNotFoundException.class);
+    }
+
+    /** Actors hand these writes to the blocking dispatcher, whose queue outlives the actor system. */
+    @Test
+    void aWriteThatWasQueuedBeforeTheStopDoesNotReachTheDataDirectory() throws Exception {
+        var node = start(AittaNode.builder().dataDir(dir)).awaitReady(TIMEOUT);
+        var link = node.current().link();
+        node.abort();
+        var cluster = link.file().knownCluster().orElseThrow();
+        Directories.delete(dir);
+        Files.createDirectory(dir);
+
+        assertThatThrownBy(() -> link.file().cacheTopology(link.view().current()))
+                .hasMessageContaining("the node has stopped");
+        assertThatThrownBy(() -> link.file().remember(cluster)).hasMessageContaining("the node has stopped");
+        assertThat(dir).isEmptyDirectory();
     }
 
     @Test

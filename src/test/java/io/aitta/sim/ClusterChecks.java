@@ -31,8 +31,10 @@ final class ClusterChecks {
                 .filter(voter ->
                         voter.durable().term().isNewerThan(primary.durable().term()))
                 .count();
-        if (further >= before.majority()) {
-            // A majority is in a newer term: this primary returns from a long pause, and its change is never committed.
+        if (further >= before.majority()
+                || primary.group.safety.hasCommittedAfter(primary.durable().term())) {
+            // The group is in a newer term: this primary returns from a long pause, and its change is never committed.
+            // Counting voters is not enough, because a voter that was removed meanwhile has deleted its term.
             return;
         }
         if (command instanceof ReplicaCommand.Remove remove && before.isVoter(remove.member())) {

@@ -1,6 +1,7 @@
 package io.aitta.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.aitta.Seeds;
 import io.aitta.Simulator;
@@ -47,6 +48,12 @@ class ClusterSimulationTest {
     @Simulator(minSeeds = 4, weight = 2)
     void votersMoveBetweenRegionsWithoutLosingAnEntry() {
         Seeds.each(seed -> swapsOfRoles(seed));
+    }
+
+    /** With this seed, a paused primary resumes two terms late, and removes a voter that its successor has removed. */
+    @Test
+    void aChangeByADeposedPrimaryDoesNotKeepTheClusterFromConverging() {
+        assertThatCode(() -> swapsOfRoles(43452894)).doesNotThrowAnyException();
     }
 
     @Test

@@ -103,6 +103,12 @@ final class Safety {
                 + " base " + log.base() + ":" + log.baseTerm() + log.baseMembership() + " " + terms + log.memberships();
     }
 
+    /** Whether an entry of a newer term is committed. No entry that is appended in {@code term} from now on can be committed. */
+    boolean hasCommittedAfter(Term term) {
+        return !committed.isEmpty()
+                && committed.get(committed.size() - 1).entry().term().isNewerThan(term);
+    }
+
     /** A node never returns to an earlier term, and votes for at most one candidate in a term. */
     void sent(NodeId from, NodeId to, PeerMessage message) {
         if (message instanceof PeerMessage.VoteReply reply && reply.granted()) {

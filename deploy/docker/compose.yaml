@@ -8,7 +8,7 @@
 name: aitta
 
 x-node: &node
-  image: aitta:0.5.0
+  image: aitta:0.6.0
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile

@@ -47,7 +47,10 @@ public enum Feature {
      * Redis commands behave as in Redis 7.4 in some rare cases: the empty key is missing instead of invalid, scripts may
      * call SELECT and XREAD with BLOCK, COPY may name its own database, a blocked pop ignores a key of another type, and arguments are checked in Redis's order.
      */
-    REDIS_EDGE_CASES(5);
+    REDIS_EDGE_CASES(5),
+
+    /** The orchestrator ends a load's pause of a table if the load's command has stopped. */
+    SUPERVISED_LOADS(6);
 
     private final int version;
 

@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import com.google.rpc.Code;
+import io.aitta.common.OutsideText;
 import io.aitta.common.UserSyntax;
 import io.aitta.metrics.Outcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -11,10 +13,13 @@ import org.slf4j.event.Level;
 
 /**
  * Logs failed requests, up to a limit per second. Beyond the limit, only the number of suppressed errors is logged. Log
- * lines contain the message sent to the client, never values or tokens. Thread-safe.
+ * lines contain no values or tokens. They are escaped here too, because an embedded node logs to its application's
+ * appenders. Thread-safe.
  */
 final class ErrorLog {
     private static final Logger LOG = LoggerFactory.getLogger("io.aitta.requests");
+
+    private static final int MAX_MESSAGE = 1_000;
 
     private final LogLimiter limiter;
     private final AtomicBoolean hasLoggedStart = new AtomicBoolean();
@@ -47,7 +52,7 @@ final class ErrorLog {
         var line = LOG.atLevel(level)
                 .addKeyValue("request_id", context.requestId())
                 .addKeyValue("operation", context.operation().name())
-                .addKeyValue("table", context.table())
+                .addKeyValue("table", OutsideText.name(context.table()))
                 .addKeyValue("code", error.code().name())
                 .addKeyValue("reason", error.reason().name())
                 .addKeyValue("millis", nanos / 1e6);
@@ -56,7 +61,7 @@ final class ErrorLog {
         }
         line.log(String.format(
                 Locale.ROOT,
-                "request %s%s: %s%s failed with %s %s after %.1f ms: %s",
+                "request %s%s: %s%s failed with %s %s after %.1f ms%s",
                 context.requestId(),
                 trace.isEmpty() ? "" : " of trace " + trace,
                 context.operation().name(),
@@ -64,7 +69,17 @@ final class ErrorLog {
                 error.code().name(),
                 error.reason(),
                 nanos / 1e6,
-                // An error may quote its request, such as a mistyped AUTH.
-                UserSyntax.withoutTokens(error.message())));
+                explanation(error)));
+    }
+
+    /**
+     * The message for an invalid request may quote any part of that request, including a value, so the log gets only the name
+     * of the invalid field or command. Other messages quote only names, where a user may have put a token by mistake.
+     */
+    private static String explanation(ApiException error) {
+        String text = error.code() != Code.INVALID_ARGUMENT
+                ? error.message()
+                : error.field().map(name -> "'" + name + "' is invalid").orElse("");
+        return text.isEmpty() ? "" : ": " + UserSyntax.withoutTokens(OutsideText.line(text, MAX_MESSAGE));
     }
 }

@@ -13,6 +13,7 @@ import io.aitta.cli.command.ResultStream;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
+import io.aitta.common.OutsideText;
 import io.aitta.config.ConfigException;
 import io.aitta.config.LocalPaths;
 import io.aitta.proto.v1.AdminGrpc;
@@ -306,7 +307,7 @@ final class Cli implements AutoCloseable {
 
     private int fail(CommandLine command, int status, @Nullable String sentence) {
         flush();
-        io.err().println(command.getCommandSpec().qualifiedName() + ": " + sentence);
+        io.err().println(command.getCommandSpec().qualifiedName() + ": " + OutsideText.line(String.valueOf(sentence)));
         return status;
     }
 

@@ -11,6 +11,7 @@ import io.aitta.cli.command.Clients;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.IoStreams;
+import io.aitta.common.OutsideText;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.types.Element;
@@ -136,7 +137,7 @@ final class RedisPrompt implements AutoCloseable {
     }
 
     private int print(RedisReply reply) {
-        io.out().println(format(reply, ""));
+        io.out().println(OutsideText.lines(format(reply, "")));
         return switch (reply.getKind()) {
             case ERROR -> ExitStatus.BAD_INPUT;
             case NIL, NIL_ARRAY -> ExitStatus.NOT_FOUND;

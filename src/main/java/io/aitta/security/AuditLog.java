@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.HostPort;
+import io.aitta.common.OutsideText;
 import io.aitta.common.UserSyntax;
 import io.aitta.config.LogLevelSettings;
 import io.aitta.config.SettingKeys;
@@ -36,7 +37,7 @@ public final class AuditLog {
      *
      * @param from the caller's address
      * @param action such as {@code grpc Admin/DropTable}
-     * @param detail the request as {@link #text} returns it. It is shortened, and special characters are replaced
+     * @param detail the request as {@link #text} returns it. It is shortened, and control characters are escaped
      * @param outcome {@code done}, or the reason of the failure
      */
     public void requested(String who, String from, String action, String detail, String outcome) {
@@ -103,10 +104,8 @@ public final class AuditLog {
         }
     }
 
-    /** Truncates a string, and replaces tokens, line breaks and other special characters. */
-    private static String plain(String original) {
-        String text = UserSyntax.withoutTokens(original);
-        String cut = text.length() <= MAX_DETAIL ? text : text.substring(0, MAX_DETAIL) + "...";
-        return cut.replaceAll("[^\\x20-\\x7e]", "?").replace('"', '\'');
+    /** Formats text for a quoted field. A double quote would end the field, and let the rest pass for other fields. */
+    private static String plain(String text) {
+        return OutsideText.line(UserSyntax.withoutTokens(text), MAX_DETAIL).replace('"', '\'');
     }
 }

@@ -270,4 +270,14 @@ class RequestLogTest {
                 .extracting(entry -> entry.request().requestId())
                 .doesNotContain(id);
     }
+
+    @Test
+    void aLongMessageIsLoggedAsOneShortLine() {
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "a\nb" + "x".repeat(2_000)));
+        rejected(() -> kv().set(set("k", VALUE).build()));
+        assertThat(problems().get(0).getFormattedMessage())
+                .contains("a\\x0abxxx")
+                .hasSizeLessThan(1_200);
+    }
 }

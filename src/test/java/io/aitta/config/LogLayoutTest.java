@@ -8,9 +8,11 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.joran.JoranConfigurator;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.LoggingEvent;
+import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.ConsoleAppender;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +20,8 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.event.KeyValuePair;
 
 /** Tests the layouts of a node's log that aitta-logback.xml defines. */
@@ -27,6 +31,7 @@ class LogLayoutTest {
         if (format != null) {
             context.putProperty("AITTA_LOG_FORMAT", format);
         }
+        context.setMDCAdapter(new LogbackMDCAdapter());
         var configurator = new JoranConfigurator();
         configurator.setContext(context);
         configurator.doConfigure(LogLayoutTest.class.getResource("/aitta-logback.xml"));
@@ -101,5 +106,26 @@ class LogLayoutTest {
         }
         end.countDown();
         context.stop();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "json"})
+    void noLoggerCanForgeOrFloodALine(String format) throws Exception {
+        var context = configured(format);
+        var out = new ByteArrayOutputStream();
+        console(context, format).setOutputStream(out);
+        String outside = "a\nforged\r\u001b[2J\u009b\u2028\u202e" + "x".repeat(1 << 20);
+        var failure = new IllegalStateException(outside, new IOException(outside));
+        failure.addSuppressed(new IOException(outside));
+
+        context.getLogger("some.library").warn("it sent {}", outside, failure);
+        context.stop();
+
+        String log = out.toString(StandardCharsets.UTF_8);
+        assertThat(log.length()).isLessThan(100_000);
+        assertThat(log).doesNotContain("\nforged", "\r", "\u001b", "\u009b", "\u2028", "\u202e");
+        assertThat(log.replace("\\\\", "\\"))
+                .contains("it sent a\\x0aforged\\x0d\\x1b[2J\\x9b\\u2028\\u202exxx", "java.io.IOException")
+                .contains("noLoggerCanForgeOrFloodALine");
     }
 }

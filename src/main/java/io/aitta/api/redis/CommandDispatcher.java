@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.ApiException;
 import io.aitta.api.LogLimiter;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
@@ -14,6 +15,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.RequestMetrics.Kind;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.HashMap;
@@ -101,8 +103,11 @@ public final class CommandDispatcher {
                     .append("' ");
         }
         String name = request.text(0);
-        throw new RedisException("ERR unknown command '" + name.substring(0, Math.min(name.length(), ARGUMENTS_SHOWN))
-                + "', with args beginning with: " + shown);
+        name = name.substring(0, Math.min(name.length(), ARGUMENTS_SHOWN));
+        throw Errors.of(ApiException.inField(
+                ErrorReason.MALFORMED_REQUEST,
+                name,
+                "unknown command '" + name + "', with args beginning with: " + shown));
     }
 
     RequestContext context(Request request) {

@@ -10,6 +10,7 @@ import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Endpoint;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.AdminGrpc;
 import java.io.InputStream;
 import java.time.Duration;
@@ -145,9 +146,9 @@ public abstract class CliCommand implements Callable<Integer> {
         printText("\n");
     }
 
-    /** Prints text without appending a newline. */
+    /** Prints text without appending a newline. A terminal gets no control characters, which a key or value may contain. */
     public final void printText(String text) {
-        io.out().print(text);
+        io.out().print(io.terminal() ? OutsideText.lines(text) : text);
     }
 
     public final void printJson(ObjectNode json) {
@@ -155,7 +156,11 @@ public abstract class CliCommand implements Callable<Integer> {
     }
 
     public final void printBytes(ByteString bytes) {
-        io.out().writeBytes(bytes.toByteArray());
+        if (io.terminal()) {
+            printText(bytes.toStringUtf8());
+        } else {
+            io.out().writeBytes(bytes.toByteArray());
+        }
     }
 
     /** Returns the error for a key that does not exist. If the output format is JSON, prints the result first. */

@@ -1,6 +1,7 @@
 package io.aitta.cli.text;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.common.OutsideText;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.function.Supplier;
@@ -56,10 +57,10 @@ public final class ProgressDisplay {
     public synchronized void show(String events, String status) {
         boolean changed = !status.equals(this.status);
         if (!terminal) {
-            out.print(changed ? events + status : events);
+            out.print(OutsideText.lines(changed ? events + status : events));
         } else if (changed || !events.isEmpty()) {
             String up = rows > 0 ? "\u001b[" + rows + "A" : "";
-            out.print(up + "\r" + ERASE_BELOW + NO_WRAP + events + status + WRAP);
+            out.print(up + "\r" + ERASE_BELOW + NO_WRAP + OutsideText.lines(events + status) + WRAP);
             rows = status.lines().count();
         }
         this.status = status;
@@ -75,9 +76,9 @@ public final class ProgressDisplay {
         }
     }
 
-    /** Prints a message below the status. The next status starts below the message, and so does not erase it. */
+    /** Prints a message in one line below the status. The next status starts below the message, and so does not erase it. */
     public synchronized void println(String message) {
-        out.println(message);
+        out.println(OutsideText.line(message));
         rows = 0;
     }
 }

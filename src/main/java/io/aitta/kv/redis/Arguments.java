@@ -2,6 +2,7 @@ package io.aitta.kv.redis;
 
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
+import io.aitta.common.OutsideText;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -145,8 +146,8 @@ public class Arguments {
     }
 
     public RedisException unknownSubcommand() {
-        return new RedisException(
-                "ERR unknown subcommand '" + text(1) + "'. Try " + name.toUpperCase(Locale.ROOT) + " HELP.");
+        return new RedisException("ERR unknown subcommand '" + OutsideText.name(text(1)) + "'. Try "
+                + name.toUpperCase(Locale.ROOT) + " HELP.");
     }
 
     public RedisException invalidExpiry() {

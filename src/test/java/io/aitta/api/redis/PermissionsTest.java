@@ -370,15 +370,21 @@ class PermissionsTest {
 
     @Test
     void theLogHasNoTokenOfAMistypedCommand() throws Exception {
-        assertThat(logOf(WRITER, "AUHT", WRITER))
-                .contains("'AUHT'", "(redacted)")
-                .doesNotContain(WRITER);
+        assertThat(logOf(WRITER, "AUHT", WRITER)).contains("'AUHT'").doesNotContain(WRITER);
     }
 
     /** JuiceFS reports each missing file in this way. */
     @Test
     void theLogHasNoErrorOfAScript() throws Exception {
         assertThat(logOf("ENOENT", "EVAL", "error('ENOENT')", "0")).doesNotContain("ENOENT");
+    }
+
+    @Test
+    void theLogHasNoArgumentOfAnInvalidCommand() throws Exception {
+        assertThat(logOf("4111", "SETX", "card", "4111"))
+                .contains("MALFORMED_REQUEST")
+                .doesNotContain("'4111'");
+        assertThat(logOf("Syntax error", "HELLO", "2", "\nforged\n")).doesNotContain("forged");
     }
 
     /** Returns what a command logs whose reply contains this error. */

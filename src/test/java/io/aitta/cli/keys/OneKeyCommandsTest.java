@@ -38,6 +38,18 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         }
     }
 
+    @Test
+    void aTerminalGetsNoControlCharacterOfAKeyOrValueAndAPipeGetsAll() {
+        String hostile = "\u001b]0;x\u0007";
+        shell.run("set", hostile, hostile + "\n\t").prints("OK\n");
+        shell.atTerminal().run("get", hostile).prints("\\x1b]0;x\\x07\n\t\n");
+        assertThat(shell.run("get", hostile).out()).startsWith(hostile);
+        assertThat(shell.atTerminal().run("scan").out()).contains("\\x1b]0;x").doesNotContain("\u001b");
+        assertThat(shell.run("get", hostile + "\n").err())
+                .contains("\\x1b]0;x\\x07\\x0a")
+                .hasLineCount(1);
+    }
+
     // ---- conditions
 
     @Test

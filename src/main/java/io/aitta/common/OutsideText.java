@@ -1,0 +1,56 @@
+package io.aitta.common;
+
+import java.util.Locale;
+
+/**
+ * Makes text from a client, a file or another server safe to show in an error, a log or a terminal. The result has a
+ * limited length, and no character that could begin a line, move the cursor, or reverse the direction of the text. Such a
+ * character becomes an escape, such as {@code \x0a}. Text that was cut ends with "...".
+ */
+public final class OutsideText {
+    private static final int NAME_CHARACTERS = 80;
+    private static final int LINE_CHARACTERS = 8_000;
+
+    private OutsideText() {}
+
+    /** Formats a name or an argument that a message quotes. */
+    public static String name(String text) {
+        return line(text, NAME_CHARACTERS);
+    }
+
+    /** Formats a whole message, which may contain outside text anywhere. */
+    public static String line(String text) {
+        return line(text, LINE_CHARACTERS);
+    }
+
+    /** @param maxCharacters the limit of the result, not counting its last escape and the "..." */
+    public static String line(String text, int maxCharacters) {
+        return escape(text, maxCharacters, "");
+    }
+
+    /** Formats a command's output for a terminal. Line breaks and tabs stay, and nothing is cut. */
+    public static String lines(String text) {
+        return escape(text, Integer.MAX_VALUE, "\n\t");
+    }
+
+    private static String escape(String text, int maxCharacters, String allowed) {
+        var shown = new StringBuilder();
+        int next = 0;
+        while (next < text.length() && shown.length() < maxCharacters) {
+            char character = text.charAt(next++);
+            if (isControl(character) && allowed.indexOf(character) < 0) {
+                shown.append(String.format(Locale.ROOT, character > 0xff ? "\\u%04x" : "\\x%02x", (int) character));
+            } else {
+                shown.append(character);
+            }
+        }
+        return next < text.length() ? shown.append("...").toString() : shown.toString();
+    }
+
+    /** Besides the controls of ISO 8859, Unicode has separators of lines and paragraphs, and controls of the direction. */
+    private static boolean isControl(char character) {
+        return Character.isISOControl(character)
+                || (character >= 0x2028 && character <= 0x202e)
+                || (character >= 0x2066 && character <= 0x2069);
+    }
+}

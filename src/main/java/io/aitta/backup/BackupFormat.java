@@ -2,6 +2,7 @@ package io.aitta.backup;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -33,7 +34,7 @@ enum BackupFormat {
             int length = payload.length < Integer.BYTES
                     ? -1
                     : ByteBuffer.wrap(payload).getInt();
-            if (length < 0 || length > maxBytes) {
+            if (length < 0 || length > Math.min(maxBytes, MAX_LZ4_RATIO * payload.length)) {
                 throw new IOException("its length is invalid");
             }
             byte[] record = new byte[length];
@@ -52,6 +53,11 @@ enum BackupFormat {
     static final BackupFormat WRITTEN = SEGMENTED;
 
     static final int MAGIC_BYTES = 8;
+
+    /** In LZ4, one byte extends a match by at most this many bytes. */
+    private static final long MAX_LZ4_RATIO = 255;
+
+    private static final int TRUSTED_LENGTH = 1 << 20;
 
     private final int number;
     private final String magic;
@@ -81,6 +87,20 @@ enum BackupFormat {
     /** The first bytes of a segment. */
     byte[] magic() {
         return magic.getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /**
+     * Reads as many bytes as a file declares. A corrupt length allocates little more than the file has.
+     *
+     * @return fewer bytes if the file ends, and none if the length is negative
+     */
+    static byte[] readDeclared(InputStream in, int length) throws IOException {
+        if (length > TRUSTED_LENGTH) {
+            return in.readNBytes(length);
+        }
+        byte[] bytes = new byte[Math.max(0, length)];
+        int found = in.readNBytes(bytes, 0, bytes.length);
+        return found == length ? bytes : Arrays.copyOf(bytes, found);
     }
 
     /** Returns the payload of a record in the format {@link #WRITTEN}. */

@@ -1,7 +1,10 @@
 package io.aitta.backup;
 
+import static com.google.common.base.Preconditions.checkArgument;
+
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.common.OutsideText;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -70,6 +73,7 @@ public final class BackupRepository implements Closeable {
             Optional<BackupLog.LogPosition> logStart,
             long topologyEpoch) {
         StartedRun {
+            checkDirectory(directory);
             format = format == null ? BackupFormat.SINGLE_FILE : format;
         }
 
@@ -238,6 +242,14 @@ public final class BackupRepository implements Closeable {
         return backup;
     }
 
+    /** The name comes from a file that others may have written, and becomes part of the names of further files. */
+    static void checkDirectory(String name) {
+        checkArgument(
+                DIRECTORY.matcher(name).matches(),
+                "'%s' is not the name of a backup's directory",
+                OutsideText.name(name));
+    }
+
     static String newDirectory(int number) {
         var random = new byte[6];
         new SecureRandom().nextBytes(random);
@@ -253,11 +265,26 @@ public final class BackupRepository implements Closeable {
         StartedRun last = null;
         for (String directory : catalog.unfinished()) {
             if (numberOf(directory) == catalog.newest() + 1 && storage.exists(directory + BEGUN)) {
-                var begun = ChecksummedJson.read(storage, directory + BEGUN, StartedRun.class);
+                var begun = readBegun(directory);
                 last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
             }
         }
         return Optional.ofNullable(last).filter(begun -> begun.full() && begun.format() == BackupFormat.WRITTEN);
+    }
+
+    private StartedRun readBegun(String directory) throws IOException {
+        try {
+            var begun = ChecksummedJson.read(storage, directory + BEGUN, StartedRun.class);
+            if (!begun.directory().equals(directory)) {
+                throw new Corrupt("'" + storage.locate(directory + BEGUN) + "' belongs to " + begun.directory());
+            }
+            return begun;
+        } catch (Corrupt corrupt) {
+            throw new Corrupt(
+                    corrupt.getMessage() + ". Delete '" + storage.locate(directory)
+                            + "', which is an unfinished backup",
+                    corrupt);
+        }
     }
 
     /**

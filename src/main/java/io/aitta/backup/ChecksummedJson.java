@@ -10,11 +10,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.exc.ValueInstantiationException;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.backup.BackupException.Corrupt;
+import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.StoredScript;
@@ -93,14 +95,28 @@ final class ChecksummedJson {
             if (!checksum(content).equals(whole.path("crc32c").asText())) {
                 throw new Corrupt("'" + file + "' is corrupt: its checksum is wrong");
             }
+            if (!content.isObject()) {
+                throw new Corrupt("'" + file + "' is corrupt: it has no content");
+            }
             return MAPPER.treeToValue(content, type);
         } catch (NoSuchFileException e) {
             throw new Corrupt("'" + file + "' is missing", e);
         } catch (JsonProcessingException e) {
-            throw new Corrupt("'" + file + "' is corrupt: " + e.getOriginalMessage(), e);
+            throw new Corrupt("'" + file + "' is corrupt: " + problemOf(e), e);
         } catch (CharConversionException e) {
             throw new Corrupt("'" + file + "' is corrupt: " + e.getMessage(), e);
         }
+    }
+
+    /** The message of a failure to decode, without Jackson's names of classes and positions. */
+    static String problemOf(IOException failure) {
+        if (failure instanceof ValueInstantiationException
+                && failure.getCause() instanceof IllegalArgumentException invalid) {
+            return Exceptions.messageOf(invalid);
+        }
+        return failure instanceof JsonProcessingException json
+                ? json.getOriginalMessage()
+                : Exceptions.messageOf(failure);
     }
 
     /** Encodes content as plain JSON, without format and checksum, for a file that has a checksum of its own. */

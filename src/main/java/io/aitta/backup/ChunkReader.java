@@ -113,7 +113,7 @@ public final class ChunkReader implements AutoCloseable {
     static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
             throws IOException {
         var crc = new CRC32C();
-        byte[] buffer = new byte[(int) Math.min(BUFFER_BYTES, expected.bytes() + 1)];
+        byte[] buffer = new byte[(int) Math.max(1, Math.min(BUFFER_BYTES, expected.bytes()))];
         long bytes = 0;
         try (var in = read(storage, name)) {
             for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
@@ -199,11 +199,9 @@ public final class ChunkReader implements AutoCloseable {
     }
 
     private byte[] read(int length) throws IOException {
-        // A corrupt length must not allocate much more than the file has.
-        byte[] bytes = length > BUFFER_BYTES ? in.readNBytes(length) : new byte[length];
-        int found = length > BUFFER_BYTES ? bytes.length : in.readNBytes(bytes, 0, length);
-        if (found < length) {
-            throw corrupt("it is cut off at byte " + (at + found));
+        byte[] bytes = BackupFormat.readDeclared(in, length);
+        if (bytes.length < length) {
+            throw corrupt("it is cut off at byte " + (at + bytes.length));
         }
         whole.update(bytes);
         at += length;

@@ -1,10 +1,11 @@
 package io.aitta.backup;
 
-import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.Directories;
 import io.aitta.config.DurableFile;
@@ -17,6 +18,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -24,6 +26,8 @@ import java.util.OptionalLong;
 /**
  * Stores backups in a local directory. Checking that a name is free and creating the file are two steps, so files must
  * only be created while a {@link #lock} is held.
+ *
+ * <p>Others may be able to write to the directory, so no name and no symbolic link may lead out of it: see {@link #resolve}.
  */
 record DirectoryStorage(Path root) implements BackupStorage {
     DirectoryStorage {
@@ -35,32 +39,55 @@ record DirectoryStorage(Path root) implements BackupStorage {
         return root.resolve(name).toString();
     }
 
+    /** @throws Corrupt if the name leaves the root, or if any part of it is a symbolic link. The root itself may be a link */
+    private Path resolve(String name) {
+        Path path = root.resolve(name).normalize();
+        if (!path.startsWith(root)) {
+            throw new Corrupt("a file in '" + root + "' refers to '" + path + "', which is outside that directory");
+        }
+        for (Path part = path; !part.equals(root); part = parentOf(part)) {
+            if (Files.isSymbolicLink(part)) {
+                throw new Corrupt("'" + part + "' is a symbolic link, which could lead out of the backup's directory;"
+                        + " delete the link, or replace it with the file or directory that it refers to");
+            }
+        }
+        return path;
+    }
+
     @Override
     public List<String> list(String directory) throws IOException {
-        if (!Files.isDirectory(root.resolve(directory))) {
+        Path path = resolve(directory);
+        if (!Files.isDirectory(path)) {
             return List.of();
         }
-        try (var children = Files.list(root.resolve(directory))) {
+        try (var children = Files.list(path)) {
             return children.map(child -> child.getFileName().toString()).toList();
         }
     }
 
     @Override
     public boolean exists(String name) {
-        return Files.exists(root.resolve(name));
+        return Files.exists(resolve(name));
     }
 
     @Override
     public InputStream read(String name) throws IOException {
-        return Files.newInputStream(root.resolve(name));
+        Path file = resolve(name);
+        // Opening a named pipe would block for ever.
+        if (Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
+            throw new Corrupt("'" + file + "' is not a regular file");
+        }
+        return Files.newInputStream(file, NOFOLLOW_LINKS);
     }
 
     @Override
     public Upload create(String name) throws IOException {
-        Path file = root.resolve(name);
-        Path part = root.resolve(name + ".part");
+        Path file = resolve(name);
+        Path part = resolve(name + ".part");
         Files.createDirectories(file.getParent(), DataDirectory.OF_OWNER);
-        var out = FileChannel.open(part, CREATE, WRITE, TRUNCATE_EXISTING);
+        // An existing file is not truncated, because it may be a hard link to a file elsewhere.
+        Files.deleteIfExists(part);
+        var out = FileChannel.open(part, CREATE_NEW, WRITE);
         return new Upload() {
             @Override
             public void write(byte[] bytes) throws IOException {
@@ -94,7 +121,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
 
     @Override
     public void delete(String name) throws IOException {
-        Path file = root.resolve(name);
+        Path file = resolve(name);
         Files.deleteIfExists(file);
         DurableFile.syncParent(file);
     }
@@ -107,14 +134,14 @@ record DirectoryStorage(Path root) implements BackupStorage {
     @Override
     public void deleteDirectory(String name) throws IOException {
         try {
-            Directories.delete(root.resolve(name));
+            Directories.delete(resolve(name));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
     }
 
     /**
-     * Does nothing: the next attempt to create a file overwrites the {@code .part} file that an earlier attempt has
+     * Does nothing: the next attempt to create a file replaces the {@code .part} file that an earlier attempt has
      * left.
      */
     @Override
@@ -125,7 +152,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
     public Optional<Closeable> lock(String name) throws IOException {
         Files.createDirectories(root, DataDirectory.OF_OWNER);
         return Optional.of(FileLocks.lock(
-                root.resolve(name),
+                resolve(name),
                 byThisProcess ->
                         new BackupException("another backup is being made in '" + root + "'; wait for its end")));
     }

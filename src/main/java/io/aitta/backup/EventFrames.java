@@ -3,7 +3,6 @@ package io.aitta.backup;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.Event;
-import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -28,8 +27,9 @@ public final class EventFrames {
         if (length.length == 0) {
             return null;
         }
-        byte[] payload = new byte[ByteBuffer.wrap(length).getInt()];
-        new DataInputStream(in).readFully(payload);
+        // A frame that is cut off fails to decompress.
+        byte[] payload = BackupFormat.readDeclared(
+                in, length.length < Integer.BYTES ? 0 : ByteBuffer.wrap(length).getInt());
         return BackupEvents.parseFrom(BackupFormat.SEGMENTED.decompress(payload, SizeLimits.ENTRY))
                 .getEventsList();
     }

@@ -3,6 +3,7 @@ package io.aitta.backup;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.Event;
 import io.aitta.transfer.BinlogCursor.Position;
 import java.io.ByteArrayInputStream;
@@ -233,13 +234,17 @@ public final class LogBatch {
         if (checksum(encodedHeader, body) != checksum) {
             throw corrupt(file, "a batch has a wrong checksum");
         }
-        byte[] json = BackupFormat.SEGMENTED.decompress(encodedHeader, Integer.MAX_VALUE);
-        return new LogBatch(ChecksummedJson.decode(json, Header.class), encodedHeader, body, checksum);
+        try {
+            byte[] json = BackupFormat.SEGMENTED.decompress(encodedHeader, SizeLimits.ENTRY);
+            return new LogBatch(ChecksummedJson.decode(json, Header.class), encodedHeader, body, checksum);
+        } catch (IOException e) {
+            throw corrupt(file, "the header of a batch cannot be decoded: " + ChecksummedJson.problemOf(e));
+        }
     }
 
     private static byte[] readFully(InputStream in, int length, String file) throws IOException {
-        byte[] bytes = new byte[length];
-        if (in.readNBytes(bytes, 0, length) < length) {
+        byte[] bytes = BackupFormat.readDeclared(in, length);
+        if (bytes.length != length) {
             throw corrupt(file, "it is cut off");
         }
         return bytes;

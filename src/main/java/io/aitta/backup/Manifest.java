@@ -1,13 +1,17 @@
 package io.aitta.backup;
 
+import static com.google.common.base.Preconditions.checkArgument;
+
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.aitta.backup.BackupLog.LogPosition;
+import io.aitta.common.Names;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.transfer.BinlogCursor.Position;
+import io.aitta.transfer.IndexDefinitions;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -78,6 +82,8 @@ public record Manifest(
     }
 
     public Manifest {
+        BackupRepository.checkDirectory(directory);
+        checkArgument(BackupRepository.numberOf(directory) == number, "%s belongs to another backup", directory);
         tables = List.copyOf(tables);
     }
 
@@ -156,9 +162,17 @@ public record Manifest(
             List<PartitionFile> files,
             List<List<String>> indexes) {
         public TableBackup {
+            if (!Names.isTable(name)) {
+                throw new IllegalArgumentException(Names.notATable(name));
+            }
             files = List.copyOf(files);
             // Release 0.2.0 has no search indexes.
             indexes = indexes == null ? List.of() : List.copyOf(indexes);
+            // A restore runs these commands.
+            checkArgument(
+                    indexes.stream().allMatch(IndexDefinitions::isDefinition),
+                    "table '%s' has a command that defines neither an index nor an alias",
+                    name);
         }
 
         /** @param commands the table's search indexes: see {@link io.aitta.transfer.IndexDefinitions} */

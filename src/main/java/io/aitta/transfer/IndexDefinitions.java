@@ -123,6 +123,11 @@ public final class IndexDefinitions {
                 .get(1);
     }
 
+    /** Whether a command is of a kind that {@link #read} returns. */
+    public static boolean isDefinition(List<String> command) {
+        return command.size() > 2 && (isIndex(command) || command.get(0).equals("FT.ALIASADD"));
+    }
+
     public static boolean isIndex(List<String> command) {
         return command.get(0).equals("FT.CREATE");
     }

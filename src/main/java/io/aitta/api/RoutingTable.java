@@ -172,6 +172,12 @@ public final class RoutingTable {
         }
     }
 
+    /** The opposite of what {@link #requireInService} rejects. */
+    boolean isInService(String name) {
+        TableRoutes routes = tables.get(name);
+        return routes == null || !routes.table.hasMerge();
+    }
+
     public boolean hasTable(String name) {
         return tables.containsKey(name);
     }
@@ -188,9 +194,8 @@ public final class RoutingTable {
 
     /** The generation with which a load has replaced a table; empty if the table is still in service, or was dropped. */
     public Optional<TableRoutes> successorOf(TableRoutes old) {
-        return Optional.ofNullable(tables.get(old.name()))
-                .filter(now -> now.tableEpoch() > old.tableEpoch()
-                        && !now.table.getLoadSource().isEmpty());
+        var now = tables.get(old.name());
+        return now != null && now.hasReplaced(old.tableEpoch()) ? Optional.of(now) : Optional.empty();
     }
 
     /** @throws ApiException if there is no such table */
@@ -320,8 +325,18 @@ public final class RoutingTable {
             return table.getCreatedEpoch();
         }
 
+        /** Whether a load has created this generation after the table of that epoch. */
+        public boolean hasReplaced(long earlierTableEpoch) {
+            return tableEpoch() > earlierTableEpoch && !table.getLoadSource().isEmpty();
+        }
+
         public int partitions() {
             return ids.length;
+        }
+
+        /** The most partitions that a generation had which a load has replaced; 0 if there was none. */
+        public int formerPartitions() {
+            return table.getFormerPartitions();
         }
 
         /** The number of forced recoveries of the table. After one, a log index may refer to a different entry. */

@@ -238,6 +238,28 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setOptions(options).setSharded(other.isSharded()));
     }
 
+    /**
+     * Returns a copy to which the Redis clients of the generation that it replaces can still connect. It keeps the Sentinel
+     * master names of that generation's partitions, and its Redis mode, which says how clients find their node.
+     */
+    public TableInfo reachedLike(TableInfo old) {
+        RedisMode mode = old.message().getOptions().getRedisMode();
+        boolean isChosen = isChosen(mode);
+        boolean losesCluster = !isChosen
+                && old.isSharded()
+                && !isSharded()
+                && !isChosen(message().getOptions().getRedisMode());
+        var kept = TableOptions.newBuilder()
+                .setRedisMode(isChosen ? mode : RedisMode.REDIS_MODE_CLUSTER)
+                .build();
+        int former = Math.max(old.partitions(), old.message().getFormerPartitions());
+        return (isChosen || losesCluster ? withOptions(kept) : this).with(table -> table.setFormerPartitions(former));
+    }
+
+    private static boolean isChosen(RedisMode mode) {
+        return mode == RedisMode.REDIS_MODE_CLUSTER || mode == RedisMode.REDIS_MODE_STANDALONE;
+    }
+
     public TableInfo afterRecovery() {
         return with(table -> table.setRecoveries(table.getRecoveries() + 1));
     }

@@ -214,6 +214,11 @@ final class SimulatedTarget implements RestoreTarget, LoadTarget {
     }
 
     @Override
+    public List<List<String>> indexes(String table) {
+        return List.of();
+    }
+
+    @Override
     public void awaitIndexes(String table, List<List<String>> commands, DoubleConsumer progress) {}
 
     @Override

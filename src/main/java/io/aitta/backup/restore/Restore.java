@@ -250,11 +250,12 @@ public final class Restore {
             loads.begin(before.tables());
             hasRows = true;
             loads.fill(repository.storage(), options.temporary());
+            var now = TargetTables.of(target);
             if (!choice.overwrite()) {
                 // Each switch checks this too, but by then other tables may be replaced.
-                var now = TargetTables.of(target);
                 pending.forEach(table -> now.requireStillEmpty(table.name()));
             }
+            pending.forEach(table -> now.warnOfLostIndexes(table, warnings::add));
             isSwitching = true;
             loads.switchAll();
         } catch (IOException | RuntimeException failure) {

@@ -52,6 +52,9 @@ public interface RestoreTarget {
     /** Returns the number of nodes that are up, which limits the number of replicas of a partition. */
     int nodes();
 
+    /** See {@link IndexDefinitions#read}. */
+    List<List<String>> indexes(String table);
+
     /** See {@link IndexDefinitions#awaitBuilt}. */
     void awaitIndexes(String table, List<List<String>> commands, DoubleConsumer progress);
 
@@ -132,6 +135,11 @@ public interface RestoreTarget {
 
         private AdminGrpc.AdminBlockingStub admin(Duration limit) {
             return client.admin().withDeadlineAfter(limit.toNanos(), TimeUnit.NANOSECONDS);
+        }
+
+        @Override
+        public List<List<String>> indexes(String table) {
+            return IndexDefinitions.read(client.table(table).withDeadline(deadline));
         }
 
         @Override

@@ -1,11 +1,16 @@
 package io.aitta.backup.restore;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Maps;
 import io.aitta.backup.BackupException;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.transfer.IndexDefinitions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,9 +32,16 @@ record TargetTables(RestoreTarget target, List<Table> loads, Map<String, Table> 
 
     /** Applications may rely on options that were set after the backup, such as keyspace notifications. */
     void warnOfChangedOptions(Table restored, Consumer<String> warnings) {
-        TableOptions old = tables.getOrDefault(restored.getName(), restored).getOptions();
+        Table replaced = tables.getOrDefault(restored.getName(), restored);
+        if (replaced.getSharded() && !restored.getSharded()) {
+            warnings.accept("table '" + restored.getName() + "' no longer splits by itself, as in the backup");
+        }
+        TableOptions old = replaced.getOptions();
         String changes = TableOptions.getDescriptor().getFields().stream()
                 .filter(old::hasField)
+                // The switch keeps a Redis mode that was chosen for the table.
+                .filter(option -> option.getNumber() != TableOptions.REDIS_MODE_FIELD_NUMBER
+                        || old.getRedisMode() == RedisMode.REDIS_MODE_AUTO)
                 .filter(option ->
                         !old.getField(option).equals(restored.getOptions().getField(option)))
                 .map(option -> option.getName() + " was '" + old.getField(option) + "'")
@@ -37,6 +49,28 @@ record TargetTables(RestoreTarget target, List<Table> loads, Map<String, Table> 
         if (!changes.isEmpty()) {
             warnings.accept("table '" + restored.getName() + "' has the options of the backup again: " + changes
                     + "; 'aitta table alter' changes options");
+        }
+    }
+
+    /** Names the search indexes and aliases that the table has now, and that its switch will remove or change. */
+    void warnOfLostIndexes(RestoredTable restored, Consumer<String> warnings) {
+        Table old = tables.get(restored.name());
+        if (old == null || old.getPartitions() > 1) {
+            return;
+        }
+        String table = "table '" + restored.name() + "'";
+        try {
+            target.indexes(restored.name()).stream()
+                    .filter(command -> !restored.backup().indexes().contains(command))
+                    .forEach(command -> warnings.accept(table + " loses its search "
+                            + (IndexDefinitions.isIndex(command) ? "index '" : "alias '")
+                            + new String(command.get(1).getBytes(ISO_8859_1), UTF_8)
+                            + "', which the backup lacks or defines differently; " + command.get(0)
+                            + " creates it again"));
+        } catch (AittaException unreadable) {
+            // A table that has lost its majority must still be restorable.
+            warnings.accept(table + " gets only the search indexes of the backup, and its own could not be listed: "
+                    + unreadable.getMessage());
         }
     }
 

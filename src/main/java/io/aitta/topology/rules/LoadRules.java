@@ -212,7 +212,7 @@ final class LoadRules {
                 attempt == 0 || attempt != load.switchEpoch() || mayHaveLostSeal,
                 ErrorReason.TABLE_PAUSED,
                 "the switch of table '" + name + "' was aborted; try again");
-        TableInfo table = old.map(replaced -> successorOf(replaced, load))
+        TableInfo table = old.map(replaced -> successorOf(replaced, load).reachedLike(replaced))
                 .orElse(load.table())
                 .withBalanceDue(true);
         var next = topology.toBuilder()

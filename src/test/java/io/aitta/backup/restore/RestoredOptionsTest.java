@@ -55,7 +55,7 @@ class RestoredOptionsTest extends BackupFixture {
     }
 
     @Test
-    void anExistingTableLosesOptionsThatWereSetAfterTheBackup() throws IOException {
+    void anExistingTableLosesLaterOptionsExceptItsRedisMode() throws IOException {
         createTable("t", 1);
         backUp();
         alterTable("t", UNUSUAL.toBuilder());
@@ -66,10 +66,51 @@ class RestoredOptionsTest extends BackupFixture {
                         .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_STRONG)
                         .setMaxValueBytes(0)
                         .setKeyspaceEvents("")
-                        .setRedisMode(RedisMode.REDIS_MODE_AUTO)
+                        .setRedisMode(RedisMode.REDIS_MODE_STANDALONE)
                         .setOrderedIndex(false)
                         .build());
-        assertThat(warnings).first().asString().contains("table 't'", "keyspace_events was 'Ex'");
+        assertThat(warnings)
+                .first()
+                .asString()
+                .contains("table 't'", "keyspace_events was 'Ex'")
+                .doesNotContain("redis_mode");
+    }
+
+    @Test
+    void aWarningNamesEachIndexAndAliasThatTheBackupLacks() throws IOException {
+        createSinglePartition();
+        var table = aitta.client().table("t");
+        table.execute("FT.CREATE", "kept", "SCHEMA", "f", "TAG").await();
+        backUp();
+        table.execute("FT.CREATE", "products", "SCHEMA", "f", "TEXT").await();
+        table.execute("FT.ALIASADD", "shop", "kept").await();
+
+        restoredOptions();
+        assertThat(warnings)
+                .filteredOn(warning -> warning.contains("search"))
+                .satisfiesExactly(
+                        index -> assertThat(index).contains("table 't' loses its search index 'products'"),
+                        alias -> assertThat(alias).contains("table 't' loses its search alias 'shop'"));
+    }
+
+    @Test
+    void aRedisClusterStaysOneIfItsBackupIsNotSharded() throws IOException {
+        createSinglePartition();
+        backUp();
+        dropTable("t");
+        createTable("t", 2);
+
+        assertThat(restoredOptions().getRedisMode()).isEqualTo(RedisMode.REDIS_MODE_CLUSTER);
+        assertThat(warnings).anyMatch(warning -> warning.contains("no longer splits by itself"));
+    }
+
+    private static void createSinglePartition() {
+        aitta.client()
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("t")
+                        .setSinglePartition(true)
+                        .build());
     }
 
     @Test

@@ -18,6 +18,8 @@ import java.util.stream.Stream;
  *
  * <p>In the mode auto, the other nodes report that they are replicas, and clients would reject them as masters.
  *
+ * <p>A load may leave a table with fewer partitions. The names of the former ones then stand for the remaining ones in turn.
+ *
  * @param partition empty if the name is that of the whole table
  */
 public record MasterName(String table, OptionalInt partition) {
@@ -57,14 +59,17 @@ public record MasterName(String table, OptionalInt partition) {
         }
         int partition = Integer.parseInt(parts.group(2));
         return partition < namedPartitions(routing, parts.group(1))
-                ? Optional.of(new MasterName(parts.group(1), OptionalInt.of(partition)))
+                ? Optional.of(new MasterName(
+                        parts.group(1),
+                        OptionalInt.of(partition % routing.table(parts.group(1)).partitions())))
                 : Optional.empty();
     }
 
     private static int namedPartitions(RoutingTable routing, String table) {
         var mode = routing.table(NumberedDatabases.settingsTableOf(routing::hasTable, table))
                 .redisMode();
-        int partitions = routing.table(table).partitions();
+        int partitions =
+                Math.max(routing.table(table).partitions(), routing.table(table).formerPartitions());
         return mode == RedisMode.REDIS_MODE_STANDALONE && partitions > 1 ? partitions : 0;
     }
 

@@ -70,6 +70,16 @@ class ReplicationViewTest {
         assertThat(masters(topology)).contains("t.1 at e3");
     }
 
+    @Test
+    void theMasterNamesOfPartitionsOutliveAMerge() {
+        var topology = topology();
+        topology.getTablesBuilder(0).setFormerPartitions(2);
+        assertThat(masters(topology)).containsExactly("t at e1");
+
+        topology.getTablesBuilder(0).getOptionsBuilder().setRedisMode(RedisMode.REDIS_MODE_STANDALONE);
+        assertThat(masters(topology)).containsExactly("t at e1", "t.0 at e1", "t.1 at e1");
+    }
+
     private static List<String> masters(Topology.Builder topology) {
         var routing = new RoutingTable(topology.build());
         return MasterName.all(routing)

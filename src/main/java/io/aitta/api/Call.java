@@ -25,6 +25,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  *     {@link PartitionAccess.Write#connection}
  * @param clientVersion the cluster version whose streams the client understands, from the metadata
  *     {@code aitta-cluster-version}; 0 if it has sent none
+ * @param isInStream whether the call is one of a streaming session, whose later calls may be in progress too
  */
 public record Call(
         long deadlineNanos,
@@ -32,7 +33,8 @@ public record Call(
         Reservation memory,
         String caller,
         int connection,
-        int clientVersion) {
+        int clientVersion,
+        boolean isInStream) {
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */
@@ -47,16 +49,17 @@ public record Call(
                 Reservation.NONE,
                 "",
                 ThreadLocalRandom.current().nextInt(),
-                clientVersion);
+                clientVersion,
+                false);
     }
 
     public Call chargedTo(Reservation reservation) {
-        return new Call(deadlineNanos, context, reservation, caller, connection, clientVersion);
+        return new Call(deadlineNanos, context, reservation, caller, connection, clientVersion, isInStream);
     }
 
     /** Returns a copy of this call whose {@link #caller} is the token with this name. */
     public Call by(String name) {
-        return new Call(deadlineNanos, context, memory, name, connection, clientVersion);
+        return new Call(deadlineNanos, context, memory, name, connection, clientVersion, isInStream);
     }
 
     /** Returns the writes tagged with this call's {@link #connection}, which keeps them in order with its others. */

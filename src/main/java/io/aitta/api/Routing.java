@@ -1,16 +1,19 @@
 package io.aitta.api;
 
+import com.google.common.base.Throwables;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Seals;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.Topology;
+import io.aitta.topology.LoadInfo;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -20,7 +23,10 @@ import java.util.function.Function;
 /**
  * Provides the {@link RoutingTable} of the current topology. This node's topology may lag behind a split, so any read
  * can be {@linkplain #isMisrouted misrouted}, and is then planned again with {@linkplain #refresh newer routes}.
- * Misrouted writes are redirected by their lanes. Thread-safe.
+ * Misrouted writes are redirected by their lanes.
+ *
+ * <p>For a client, the switch of a load is only a pause. A request that the switch {@linkplain #isPausedBySwitch rejects} has
+ * had no effect, so its port {@linkplain #acrossSwitch repeats} it until a generation serves it. Thread-safe.
  */
 public final class Routing {
     /**
@@ -66,7 +72,7 @@ public final class Routing {
      * otherwise after the next topology or a short pause. They may still be wrong.
      *
      * @param stale the routes of the last attempt
-     * @return fails with an {@link ApiException} if the deadline is near, or the table was dropped
+     * @return fails with an {@link ApiException} if the deadline is near, or the table was dropped or replaced
      */
     public CompletableFuture<TableRoutes> refresh(TableRoutes stale, long deadlineNanos) {
         try {
@@ -92,13 +98,86 @@ public final class Routing {
 
     private TableRoutes current(TableRoutes stale) {
         var current = now().table(stale.name());
-        if (current.tableEpoch() != stale.tableEpoch()) {
+        if (current.hasReplaced(stale.tableEpoch())) {
+            throw ApiException.of(ErrorReason.TABLE_PAUSED, Seals.replaced(stale.name()) + "; try again");
+        } else if (current.tableEpoch() != stale.tableEpoch()) {
             throw ApiException.of(ErrorReason.PARTITION_NOT_FOUND, "the table '" + stale.name() + "' was dropped");
         }
         return current;
     }
 
-    private synchronized CompletableFuture<Void> nextAttempt() {
+    /**
+     * Whether an error says only that a load is switching to the table's next generation, or has done so since the request was
+     * planned. The request has then had no effect. False while a merge copies the table, which may take hours.
+     */
+    public boolean isPausedBySwitch(TableRoutes planned, ApiException error) {
+        if (error.retryMillis() == 0 && error.reason() != ErrorReason.SCAN_EXPIRED) {
+            return false;
+        }
+        // The load is read first, so that a switch between the two reads is not missed.
+        var load = topology.loadOf(planned.name());
+        var now = now();
+        if (now.successorOf(planned).isPresent()) {
+            return true;
+        }
+        // A replica may have applied the seal, or be removed, before this node learns that the switch has begun.
+        boolean isSwitching = load.isPresent() && load.get().switchEpoch() != 0;
+        return switch (error.reason()) {
+            case TABLE_PAUSED ->
+                isSwitching
+                        || now.isInService(planned.name())
+                                && !(Seals.isOfWritesOnly(error.message())
+                                        && load.filter(LoadInfo::isMerge).isPresent());
+            case PARTITION_NOT_FOUND -> load.isPresent();
+            case STOPPING, NO_PRIMARY -> isSwitching;
+            default -> false;
+        };
+    }
+
+    /**
+     * Runs a request, and runs it again with the current routes for as long as it {@link #isPausedBySwitch}. Near the
+     * deadline, the last rejection is the result.
+     *
+     * @param attempt plans the request anew and sends it. Must not be a write that has to keep its place among others
+     */
+    public <R> CompletionStage<R> acrossSwitch(
+            TableRoutes table, long deadlineNanos, Function<TableRoutes, CompletionStage<R>> attempt) {
+        return attempt.apply(table)
+                .exceptionallyCompose(failure -> Throwables.getRootCause(failure) instanceof ApiException error
+                                && isPausedBySwitch(table, error)
+                                && hasTimeForSwitch(deadlineNanos)
+                        ? awaitSwitch(table, deadlineNanos)
+                                .thenCompose(due -> acrossSwitch(now().table(table.name()), deadlineNanos, attempt))
+                        : CompletableFuture.failedFuture(failure));
+    }
+
+    /** Leaves time for the attempt after the pause, so that the client gets its rejection and not a timeout. */
+    public static boolean hasTimeForSwitch(long deadlineNanos) {
+        return deadlineNanos - System.nanoTime() > TimeUnit.MILLISECONDS.toNanos(3 * RETRY_MILLIS);
+    }
+
+    /**
+     * Whether this node knows that the table's switch has begun. A write should then wait: the seal would reject it, and if its
+     * response were lost with the old replicas, nobody could tell its outcome any more.
+     */
+    public boolean isSwitching(TableRoutes table) {
+        var load = topology.loadOf(table.name());
+        return load.isPresent() && load.get().switchEpoch() != 0;
+    }
+
+    /** Completes, on another thread, after a short pause, and when the switch is over or the deadline is near. */
+    public CompletableFuture<Void> awaitSwitch(TableRoutes planned, long deadlineNanos) {
+        if (now().successorOf(planned).isPresent() && !isSwitching(planned)) {
+            return CompletableFuture.runAsync(() -> {});
+        }
+        return nextAttempt()
+                .thenCompose(due -> isSwitching(planned) && hasTimeForSwitch(deadlineNanos)
+                        ? awaitSwitch(planned, deadlineNanos)
+                        : CompletableFuture.completedFuture(null));
+    }
+
+    /** Completes, on another thread, with the next topology or after a short pause. */
+    public synchronized CompletableFuture<Void> nextAttempt() {
         if (nextAttempt.isDone()) {
             var due = new CompletableFuture<Void>().completeOnTimeout(null, RETRY_MILLIS, TimeUnit.MILLISECONDS);
             var subscription = topology.subscribe(newer -> due.complete(null));

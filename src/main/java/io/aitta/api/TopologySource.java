@@ -1,6 +1,8 @@
 package io.aitta.api;
 
 import io.aitta.proto.v1.Topology;
+import io.aitta.topology.LoadInfo;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /** The topology as this node knows it. Thread-safe. */
@@ -17,6 +19,11 @@ public interface TopologySource {
      */
     default boolean mayBeGone(String node) {
         return false;
+    }
+
+    /** The table's unfinished load. Once a switch has ended it, {@link #current} shows the new generation. */
+    default Optional<LoadInfo> loadOf(String table) {
+        return Optional.empty();
     }
 
     /**

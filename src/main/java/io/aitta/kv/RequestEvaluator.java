@@ -5,6 +5,8 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Seal;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -133,13 +135,25 @@ final class RequestEvaluator {
         }
         return switch (operation.getKindCase()) {
             case RUN -> load.append(operation.getRun(), entry);
-            case SEAL -> load.seal(operation.getSeal(), entry);
+            case SEAL -> seal(operation.getSeal(), entry);
             case OPEN -> load.open(operation.getOpen(), entry);
             default ->
                 operation.hasWait() || operation.hasCancel()
                         ? waiters.add(operation, mayDefer, entry)
                         : addWrite(operation, mayDefer);
         };
+    }
+
+    /**
+     * A seal against reads also ends all blocked commands, each with the seal's rejection. Their nodes thus learn that the
+     * commands have taken nothing, and may run them again in the next generation.
+     */
+    private Verdict seal(Seal wanted, EntryBuilder entry) {
+        var verdict = load.seal(wanted, entry);
+        if (load.sealLevel() == SealLevel.SEAL_LEVEL_ALL) {
+            waiters.retryAll();
+        }
+        return verdict;
     }
 
     private Verdict addWrite(Operation operation, boolean mayDefer) {

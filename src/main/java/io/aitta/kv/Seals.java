@@ -32,6 +32,16 @@ public final class Seals {
         return Rejected.outcome(ErrorReason.TABLE_PAUSED, message(level));
     }
 
+    /** Whether the message of a TABLE_PAUSED is that of a seal against writes only, which lasts as long as a merge copies. */
+    public static boolean isOfWritesOnly(String message) {
+        return message.endsWith(message(SealLevel.SEAL_LEVEL_WRITES));
+    }
+
+    /** What a client is told of a table whose next generation is in service. */
+    public static String replaced(String table) {
+        return "the table '" + table + "' was replaced by a restore, an import or a merge";
+    }
+
     public static String message(SealLevel level) {
         return (level == SealLevel.SEAL_LEVEL_ALL
                         ? "the table is being replaced by a restore, an import or a merge"

@@ -195,6 +195,11 @@ final class WaiterService {
         return waiters.next() != null;
     }
 
+    /** Makes the next {@link #serve} try every waiter, whether or not its key has changed. */
+    void retryAll() {
+        waiters.retryAll();
+    }
+
     /** Whether a waiter is about to take an element of these keys, which must therefore not be locked yet. */
     boolean isAboutToPop(Locks wanted) {
         return hasReadyWaiter()

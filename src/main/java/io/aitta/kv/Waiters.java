@@ -353,6 +353,11 @@ final class Waiters {
         }
     }
 
+    void retryAll() {
+        held.clear();
+        queues.values().forEach(ofKey -> ready.addAll(ofKey.values()));
+    }
+
     private Queue nextQueue() {
         return ready.iterator().next();
     }

@@ -269,6 +269,14 @@ public final class TopologyPlacements implements Placements {
     }
 
     @Override
+    public boolean isReplaced(PartitionId partition) {
+        return topology.get()
+                .table(partition.table())
+                .filter(table -> table.beginsWithLoad() && table.createdEpoch().value() > partition.tableEpoch())
+                .isPresent();
+    }
+
+    @Override
     public boolean isHidden(PartitionId partition) {
         return topology.get().loadOf(partition).isPresent();
     }

@@ -7,6 +7,7 @@ import io.aitta.health.ClusterHealth;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.topology.LoadInfo;
 import io.aitta.topology.Topology;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -14,6 +15,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
@@ -27,6 +29,9 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     private final CopyOnWriteArrayList<Consumer<io.aitta.proto.v1.Topology>> listeners = new CopyOnWriteArrayList<>();
 
     private volatile io.aitta.proto.v1.Topology current = io.aitta.proto.v1.Topology.getDefaultInstance();
+
+    /** Set after {@link #current}; null until then. */
+    private volatile @Nullable Topology sourceOfCurrent;
 
     // The last topology that was converted, and its message without node states. Caching them means that the partitions
     // are converted once per topology epoch, not whenever a node fails.
@@ -61,6 +66,12 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     }
 
     @Override
+    public Optional<LoadInfo> loadOf(String table) {
+        var topology = sourceOfCurrent;
+        return topology == null ? Optional.empty() : topology.load(table);
+    }
+
+    @Override
     public Subscription subscribe(Consumer<io.aitta.proto.v1.Topology> listener) {
         listeners.add(listener);
         return () -> listeners.remove(listener);
@@ -85,6 +96,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
         var renewed = message.clearNodes().addAllNodes(nodes).build();
         if (!renewed.equals(current)) {
             current = renewed;
+            sourceOfCurrent = topology;
             listeners.forEach(listener -> listener.accept(renewed));
         }
     }

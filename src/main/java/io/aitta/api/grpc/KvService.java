@@ -1,5 +1,7 @@
 package io.aitta.api.grpc;
 
+import com.google.common.collect.Lists;
+import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.keys.BatchService;
@@ -24,6 +26,7 @@ import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteRangeResponse;
 import io.aitta.proto.v1.DeleteRequest;
 import io.aitta.proto.v1.DeleteResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExecuteResponse;
 import io.aitta.proto.v1.ExistsRequest;
@@ -38,6 +41,10 @@ import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.GetTimeResponse;
 import io.aitta.proto.v1.IncrementRequest;
 import io.aitta.proto.v1.IncrementResponse;
+import io.aitta.proto.v1.KeyDelete;
+import io.aitta.proto.v1.KeyError;
+import io.aitta.proto.v1.KeyRead;
+import io.aitta.proto.v1.KeyWrite;
 import io.aitta.proto.v1.Kv;
 import io.aitta.proto.v1.MultiDeleteRequest;
 import io.aitta.proto.v1.MultiDeleteResponse;
@@ -61,8 +68,12 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -72,6 +83,7 @@ import org.apache.pekko.stream.javadsl.Source;
  */
 record KvService(
         PartitionAccess partitions,
+        Routing routing,
         Reads reads,
         WriteService writes,
         BatchService batches,
@@ -98,82 +110,139 @@ record KvService(
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator);
-        return call -> new KvService(partitions, reads, writes, batches, redis, scans, ranges, watches, clock, call);
+        return call ->
+                new KvService(partitions, routing, reads, writes, batches, redis, scans, ranges, watches, clock, call);
+    }
+
+    /** Runs a request that waits out the switch of a load. */
+    private <R> CompletionStage<R> read(String table, Supplier<CompletionStage<R>> attempt) {
+        var now = routing.now();
+        return now.hasTable(table)
+                ? routing.acrossSwitch(now.table(table), call.deadlineNanos(), routes -> attempt.get())
+                : attempt.get();
+    }
+
+    /** A write of a streaming session is not repeated, because later writes would overtake it. Its client retries it. */
+    private <R> CompletionStage<R> write(String table, Supplier<CompletionStage<R>> attempt) {
+        var now = routing.now();
+        if (call.isInStream() || !now.hasTable(table)) {
+            return attempt.get();
+        }
+        return routing.isSwitching(now.table(table)) && Routing.hasTimeForSwitch(call.deadlineNanos())
+                ? routing.awaitSwitch(now.table(table), call.deadlineNanos()).thenCompose(due -> read(table, attempt))
+                : read(table, attempt);
+    }
+
+    /**
+     * Runs a request whose keys have errors of their own. A read is repeated if the switch has rejected any key, and a write
+     * if it has rejected all.
+     */
+    private <R> CompletionStage<R> batch(
+            String table, boolean isRead, Supplier<CompletionStage<R>> attempt, Function<R, List<KeyError>> errors) {
+        var now = routing.now();
+        return attempt.get().thenCompose(response -> {
+            var planned = now.hasTable(table) ? now.table(table) : null;
+            var all = errors.apply(response);
+            if (planned == null || all.isEmpty() || !isRead && call.isInStream()) {
+                return CompletableFuture.completedFuture(response);
+            }
+            Predicate<KeyError> isPaused = error -> error.getKind() == KeyError.Kind.KIND_UNAVAILABLE
+                    && routing.isPausedBySwitch(
+                            planned, ApiException.of(ErrorReason.valueOf(error.getReason()), error.getMessage()));
+            return (isRead ? all.stream().anyMatch(isPaused) : all.stream().allMatch(isPaused))
+                            && Routing.hasTimeForSwitch(call.deadlineNanos())
+                    ? routing.awaitSwitch(planned, call.deadlineNanos())
+                            .thenCompose(due -> batch(table, isRead, attempt, errors))
+                    : CompletableFuture.completedFuture(response);
+        });
     }
 
     @Override
     public CompletionStage<GetResponse> get(GetRequest request) {
-        return reads.get(request).send(partitions, call);
+        return read(request.getTable(), () -> reads.get(request).send(partitions, call));
     }
 
     @Override
     public CompletionStage<ExistsResponse> exists(ExistsRequest request) {
-        return reads.exists(request).send(partitions, call);
+        return read(request.getTable(), () -> reads.exists(request).send(partitions, call));
     }
 
     @Override
     public CompletionStage<TimeToLiveResponse> timeToLive(TimeToLiveRequest request) {
-        return reads.timeToLive(request).send(partitions, call);
+        return read(request.getTable(), () -> reads.timeToLive(request).send(partitions, call));
     }
 
     @Override
     public CompletionStage<SetResponse> set(SetRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<SetFieldsResponse> setFields(SetFieldsRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<DeleteResponse> delete(DeleteRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<AppendResponse> append(AppendRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<IncrementResponse> increment(IncrementRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<ExpireResponse> expire(ExpireRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<PersistResponse> persist(PersistRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<MultiGetResponse> multiGet(MultiGetRequest request) {
-        return batches.multiGet(request, call);
+        return batch(
+                request.getTable(),
+                true,
+                () -> batches.multiGet(request, call),
+                response -> Lists.transform(response.getReadsList(), KeyRead::getError));
     }
 
     @Override
     public CompletionStage<MultiSetResponse> multiSet(MultiSetRequest request) {
-        return batches.multiSet(request, call);
+        return batch(
+                request.getTable(),
+                false,
+                () -> batches.multiSet(request, call),
+                response -> Lists.transform(response.getWritesList(), KeyWrite::getError));
     }
 
     @Override
     public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request) {
-        return batches.multiDelete(request, call);
+        return batch(
+                request.getTable(),
+                false,
+                () -> batches.multiDelete(request, call),
+                response -> Lists.transform(response.getDeletesList(), KeyDelete::getError));
     }
 
     @Override
     public CompletionStage<TransactionResponse> transaction(TransactionRequest request) {
-        return writes.send(request, call);
+        return write(request.getTable(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request) {
-        return redis.execute(request, call);
+        Supplier<CompletionStage<ExecuteResponse>> attempt = () -> redis.execute(request, call);
+        return RedisCalls.mayWrite(request) ? write(request.getTable(), attempt) : read(request.getTable(), attempt);
     }
 
     @Override
@@ -183,22 +252,22 @@ record KvService(
 
     @Override
     public CompletionStage<ScanResponse> scanPage(ScanRequest request) {
-        return scans.scanPage(request, call);
+        return read(request.getTable(), () -> scans.scanPage(request, call));
     }
 
     @Override
     public CompletionStage<DeleteRangeResponse> deleteRange(DeleteRangeRequest request) {
-        return ranges.deleteRange(request, call);
+        return write(request.getTable(), () -> ranges.deleteRange(request, call));
     }
 
     @Override
     public CompletionStage<FlushResponse> flush(FlushRequest request) {
-        return ranges.flush(request, call);
+        return write(request.getTable(), () -> ranges.flush(request, call));
     }
 
     @Override
     public CompletionStage<CountResponse> count(CountRequest request) {
-        return ranges.count(request, call);
+        return read(request.getTable(), () -> ranges.count(request, call));
     }
 
     @Override

@@ -103,7 +103,8 @@ final class PipelineCalls {
                                 Reservation.NONE,
                                 rights.name(),
                                 System.identityHashCode(account),
-                                0),
+                                0,
+                                true),
                         opened.call(),
                         rights,
                         account);

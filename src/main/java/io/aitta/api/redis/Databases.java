@@ -6,8 +6,10 @@ import io.aitta.api.TableNames;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.DataCommands;
+import io.aitta.kv.Seals;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.Role;
@@ -120,6 +122,19 @@ public final class Databases {
     public static Plan flushAll(Request request) {
         var tables = all(request, Role.READ_WRITE);
         tables.forEach(TableRoutes::requireInService);
+        for (var table : tables) {
+            // The databases are flushed independently, so a rejection by one of them would come too late for the
+            // others.
+            if (request.services
+                    .node()
+                    .topology()
+                    .loadOf(table.name())
+                    .filter(load -> load.isMerge() && load.switchEpoch() == 0)
+                    .isPresent()) {
+                throw ApiException.rejectedByReplica(
+                        Seals.rejection(SealLevel.SEAL_LEVEL_WRITES).getRejected());
+            }
+        }
         var fragments = tables.stream()
                 .flatMap(table -> new CommandPlanner(request.in(table), DataCommands.named("flushall"), request.from(1))
                         .fragments().stream())

@@ -16,6 +16,7 @@ import io.aitta.kv.DataCommands;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
 import io.aitta.kv.ReadAttempts;
+import io.aitta.kv.Seals;
 import io.aitta.kv.Verdict;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
@@ -51,6 +52,10 @@ public final class Fragment {
                     .setReason(ErrorReason.OUTCOME_UNKNOWN.name())
                     .setText(ByteString.copyFromUtf8(
                             "ERR the command has run, but its reply was dropped for lack of memory")))
+            .build();
+
+    private static final Outcome ABORTED = Outcome.newBuilder()
+            .setRedis(RedisReply.newBuilder().setKind(RedisReply.Kind.NIL_ARRAY))
             .build();
 
     /** The routes by which the fragment was planned. */
@@ -127,7 +132,10 @@ public final class Fragment {
     Stream<PartitionId> lockedForWriting() {
         return outcome == null || !mayWrite()
                 ? Stream.empty()
-                : outcome.getLockedAtList().stream().map(lock -> partition.sibling(lock.getPartition()));
+                : outcome.getLockedAtList().stream().map(lock -> (written.isEmpty()
+                                ? partition
+                                : written.get(0).partition())
+                        .sibling(lock.getPartition()));
     }
 
     public List<LogPosition> written() {
@@ -141,9 +149,13 @@ public final class Fragment {
         context.setCommands(request);
     }
 
-    /** @param isRepeatable whether the caller repeats the fragment if it {@link #hasLostReply} */
-    Write write(boolean isRepeatable) {
-        return Write.toKeys(partition, slots, Operations.encode(operation().setIsRepeatable(isRepeatable), null))
+    /**
+     * @param routes those of {@link #table}, or of the generation that has replaced it
+     * @param isRepeatable whether the caller repeats the fragment if it {@link #hasLostReply}
+     */
+    Write write(TableRoutes routes, boolean isRepeatable) {
+        return Write.toKeys(
+                        routes.idOf(slots), slots, Operations.encode(operation().setIsRepeatable(isRepeatable), null))
                 .withScriptsOf(request);
     }
 
@@ -186,8 +198,9 @@ public final class Fragment {
         return outcome != null && outcome.getRejected().getReason() == Verdict.Answered.RESPONSE_NOT_KEPT;
     }
 
-    /** Makes a read pending again, so that it is repeated. */
+    /** Makes a fragment that has had no effect pending again, so that it is repeated. */
     void forgetResult() {
+        written = List.of();
         outcome = null;
         error = null;
     }
@@ -217,25 +230,39 @@ public final class Fragment {
         }
     }
 
-    /** Reports a write that a switch has rejected as LOADING, which clients retry, and not as CLUSTERDOWN. */
-    synchronized void explainIfSwitched(Routing routing) {
-        if (error != null
-                && error.reason() == ErrorReason.PARTITION_NOT_FOUND
-                && routing.now().successorOf(table).isPresent()) {
-            error = ApiException.of(
-                    ErrorReason.TABLE_PAUSED, "the table '" + table.name() + "' was replaced; try again");
-        }
+    /** Why a fragment that has completed has no reply; null if it has one, which may be the command's own error. */
+    @Nullable
+    ApiException failure() {
+        return error == null && outcome().hasRejected()
+                ? ApiException.rejectedByReplica(outcome().getRejected())
+                : error;
     }
 
     /**
-     * The error to report for the command if this fragment has failed; otherwise null. If another of the command's fragments
-     * may have written, a rejection is reported as an unknown outcome, because the command may have partly run.
+     * Whether a fragment that has completed was stopped by the switch of a load, and may run again.
+     *
+     * @param routes those with which it was sent
+     * @param onlyReads whether it may also run again after an unknown outcome
      */
-    @Nullable
-    ApiException errorAmong(List<Fragment> fragments) {
-        return error != null && !error.isOutcomeUnknown() && fragments.stream().anyMatch(Fragment::mayHaveWritten)
-                ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
-                : error;
+    boolean isPausedBySwitch(Routing routing, TableRoutes routes, boolean onlyReads) {
+        var failure = failure();
+        return failure != null
+                && (failure.isOutcomeUnknown()
+                        ? onlyReads && routing.now().successorOf(routes).isPresent()
+                        : routing.isPausedBySwitch(routes, failure));
+    }
+
+    /**
+     * Completes a write that must not run in the generation that has replaced its table, and returns whether it is one. As
+     * for a dropped table, watched keys count as changed. A command that has begun to write does not continue in other data.
+     */
+    boolean endsAtSwitch() {
+        if (run.hasWritten) {
+            error = ApiException.of(ErrorReason.TABLE_PAUSED, Seals.replaced(table.name()));
+        } else if (request.getWatchedCount() > 0) {
+            outcome = ABORTED;
+        }
+        return !isPending();
     }
 
     /** The heap size of the decoded outcome. With small elements, it can be twenty times the serialized size. */
@@ -271,17 +298,18 @@ public final class Fragment {
     }
 
     boolean mayHaveWritten() {
-        return mayWrite()
-                && (error == null ? outcome().hasRedis() && !isError(outcome().getRedis()) : error.isOutcomeUnknown());
+        if (!mayWrite()) {
+            return false;
+        }
+        var failure = failure();
+        return failure == null ? outcome().hasRedis() && !isError(outcome().getRedis()) : failure.isOutcomeUnknown();
     }
 
     /** The reply of a fragment that has completed. Throws its error. */
     RedisReply reply() {
-        if (error != null) {
-            throw Errors.of(error);
-        }
-        if (outcome().hasRejected()) {
-            throw Errors.of(ApiException.rejectedByReplica(outcome().getRejected()));
+        var failure = failure();
+        if (failure != null) {
+            throw Errors.of(failure);
         }
         return requireNoError(outcome().getRedis());
     }

@@ -33,6 +33,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends fragments to their partitions, and stores in each its outcome or error. Redis clients do not retry after a transient
@@ -79,7 +80,6 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
         if (!first.isRead()) {
             return first.isRepeatable ? readThroughLanes(group, deadlineNanos, 0) : write(group, deadlineNanos);
         }
-
         var leading = leadingOfOnePartition(group);
         var run = leading.size() < group.size() || first.isForCoordinator() && group.size() > 1
                 ? divide(group)
@@ -105,7 +105,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
     /**
      * Sends the read attempts of one partition. If the replica does not serve them, they become writes, whose lane waits out an
      * outage and follows a split. The attempts leave a quarter of the timeout for that. But an overloaded replica gets the
-     * attempts again, because writes would only add to its load.
+     * attempts again, because writes would only add to its load, and so does a sealed one.
      */
     private CompletableFuture<Void> attempt(List<Fragment> group, ReadLevel ofClient, long deadlineNanos, int retries) {
         boolean isStrong = ofClient.equals(ReadLevel.STRONG)
@@ -121,7 +121,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                         storeAttempts(found.outcomes(), group);
                         return CompletableFuture.completedFuture(null);
                     }
-                    if (reply instanceof Rejection rejection && rejection.reason() == ErrorReason.OVERLOADED) {
+                    if (reply instanceof Rejection rejection && deservesSameAttempt(rejection, group.get(0).table)) {
                         if (hasTimeToRetry(retries, deadlineNanos)) {
                             return pause(retries)
                                     .thenCompose(over -> attempt(group, ofClient, deadlineNanos, retries + 1));
@@ -132,6 +132,12 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                     group.forEach(fragment -> fragment.isAttempt = false);
                     return runFirst(group, ofClient, deadlineNanos);
                 });
+    }
+
+    private boolean deservesSameAttempt(Rejection rejection, TableRoutes table) {
+        return rejection.reason() == ErrorReason.OVERLOADED
+                || routing.isPausedBySwitch(table, ApiException.of(rejection))
+                        && routing.now().successorOf(table).isEmpty();
     }
 
     /** Gives the first fragments their outcomes. A declined fragment stays pending as a write, and so do the fragments behind it. */
@@ -200,27 +206,56 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
         return rest.isEmpty() ? first : first.thenCompose(done -> readInOrder(rest, level, deadlineNanos));
     }
 
-    private CompletableFuture<Void> write(List<Fragment> group, long deadlineNanos) {
-        try {
-            // A fragment may wait in its pipeline for any time, so a merge may have paused its table since it was
-            // planned.
-            routing.now().requireInService(group.get(0).table.name());
-        } catch (ApiException paused) {
-            group.forEach(fragment -> fragment.error = paused);
+    /**
+     * Sends writes to the generation of their table that is in service, and waits out a switch. Only the writes at the end of
+     * the group are repeated, because a write must not take effect after one that follows it.
+     */
+    private CompletableFuture<Void> write(List<Fragment> planned, long deadlineNanos) {
+        if (routing.isSwitching(planned.get(0).table) && Routing.hasTimeForSwitch(deadlineNanos)) {
+            return routing.awaitSwitch(planned.get(0).table, deadlineNanos)
+                    .thenComposeAsync(due -> write(planned, deadlineNanos), tasks);
+        }
+        var successor = routing.now().successorOf(planned.get(0).table);
+        var routes = successor.orElse(planned.get(0).table);
+        var group = successor.isEmpty()
+                ? planned
+                : planned.stream().filter(fragment -> !fragment.endsAtSwitch()).toList();
+        return send(group, routes, deadlineNanos).thenCompose(done -> {
+            int from = group.size();
+            while (from > 0 && group.get(from - 1).isPausedBySwitch(routing, routes, group.get(0).isRepeatable)) {
+                from--;
+            }
+            if (from == group.size() || !Routing.hasTimeForSwitch(deadlineNanos)) {
+                return CompletableFuture.completedFuture(null);
+            }
+            var paused = group.subList(from, group.size());
+            paused.forEach(Fragment::forgetResult);
+            return routing.awaitSwitch(routes, deadlineNanos)
+                    .thenComposeAsync(due -> write(paused, deadlineNanos), tasks);
+        });
+    }
+
+    private CompletableFuture<Void> send(List<Fragment> group, TableRoutes routes, long deadlineNanos) {
+        if (group.isEmpty()) {
             return CompletableFuture.completedFuture(null);
         }
         var writes = new ArrayList<Write>(group.size());
-        var missing = new AtomicInteger();
-        for (var fragment : group) {
-            var write = fragment.write(fragment.isRepeatable);
-            writes.add(write);
-            missing.addAndGet(write.weight());
+        try {
+            // A fragment may wait in its pipeline for any time, so a merge may have paused its table since it was
+            // planned.
+            routing.now().requireInService(routes.name());
+            group.forEach(fragment -> writes.add(fragment.write(routes, fragment.isRepeatable)));
+        } catch (ApiException rejected) {
+            group.forEach(fragment -> fragment.error = rejected);
+            return CompletableFuture.completedFuture(null);
         }
+        var missing = new AtomicInteger();
+        writes.forEach(write -> missing.addAndGet(write.weight()));
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
             var fragment = group.get(response.position());
             fragment.onWriteResponse(response);
-            fragment.explainIfSwitched(routing);
+
             if (group.size() > 1) {
                 fragment.holdOutcome();
             }
@@ -236,13 +271,21 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
             List<Fragment> group, ReadLevel level, long deadlineNanos, boolean acceptsPart, int retries) {
         boolean spans = group.get(0).isForCoordinator();
         var affected = spans ? group.subList(0, 1) : group;
+        var table = group.get(0).table;
+        var successor = routing.now().successorOf(table);
+        if (successor.isPresent()) {
+            return redirect(affected, CompletableFuture.completedFuture(successor.get()), level, deadlineNanos)
+                    .exceptionally(failure -> fail(affected, failure));
+        }
         Function<Rejection, CompletableFuture<Void>> onRejection = rejection -> {
             if (Routing.isMisrouted(rejection)) {
-                return redirect(affected, routing.refresh(group.get(0).table, deadlineNanos), level, deadlineNanos);
+                var newer = routing.refresh(table, deadlineNanos)
+                        .exceptionally(failure ->
+                                routing.now().successorOf(table).orElseThrow(() -> ApiException.of(failure)));
+                return redirect(affected, newer, level, deadlineNanos);
             }
-            var successor = routing.now().successorOf(group.get(0).table);
-            if (successor.isPresent()) {
-                return redirect(affected, CompletableFuture.completedFuture(successor.get()), level, deadlineNanos);
+            if (routing.now().successorOf(table).isPresent()) {
+                return read(group, level, deadlineNanos, acceptsPart, retries);
             }
             if (!RETRYABLE.contains(rejection.reason()) || !hasTimeToRetry(retries, deadlineNanos)) {
                 throw ApiException.of(rejection);
@@ -252,10 +295,12 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
         var done = spans
                 ? readAcross(group, deadlineNanos, onRejection)
                 : readPartition(group, level, deadlineNanos, acceptsPart, onRejection);
-        return done.exceptionally(failure -> {
-            affected.forEach(fragment -> fragment.error = ApiException.of(failure));
-            return null;
-        });
+        return done.exceptionally(failure -> fail(affected, failure));
+    }
+
+    private static @Nullable Void fail(List<Fragment> fragments, Throwable failure) {
+        fragments.forEach(fragment -> fragment.error = ApiException.of(failure));
+        return null;
     }
 
     private CompletableFuture<Void> readPartition(

@@ -48,6 +48,9 @@ final class PendingCommand {
     /** The callbacks to run when the reply is written, taken from {@link Request#afterReply}. */
     List<Runnable> afterReply = List.of();
 
+    /** Whether an earlier step of a command with several steps, such as FT.DROPINDEX, may have written. */
+    boolean hasWritten;
+
     int fragmentsLeft;
     /** The serialized size of the outcomes that the fragments of {@link #plan} have returned so far. */
     long outcomeBytes;

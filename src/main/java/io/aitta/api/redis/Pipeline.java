@@ -374,7 +374,8 @@ final class Pipeline {
             // it failed.
             var published = plan.delivered(services.node().pubSub().committed());
             var invalidated = TrackingCommands.invalidated(services, client, plan.fragments());
-            var following = plan.next();
+            var following = plan.next(run.hasWritten);
+            run.hasWritten |= following instanceof Plan.Keyed && plan.mayHaveWritten();
             if (published == null && invalidated == null) {
                 begin(run, following);
             } else {

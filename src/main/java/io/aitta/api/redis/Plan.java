@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.ApiException;
 import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.proto.v1.RedisReply;
@@ -33,16 +34,31 @@ public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Plan.Later, 
 
         /** The plan that follows when all fragments are done. Throws the first error of a fragment. */
         public Plan next() {
+            return next(false);
+        }
+
+        /**
+         * A rejection, such as LOADING, tells the client that nothing has happened. So it becomes an unknown outcome if
+         * another fragment of the command may have written.
+         *
+         * @param hasWritten whether an earlier plan of the command may have written
+         */
+        Plan next(boolean hasWritten) {
             var replies = new ArrayList<RedisReply>(fragments.size());
             for (Fragment fragment : fragments) {
 
-                var error = fragment.errorAmong(fragments);
-                if (error != null) {
-                    throw Errors.of(error);
+                var failure = fragment.failure();
+                if (failure != null && !failure.isOutcomeUnknown() && (hasWritten || mayHaveWritten())) {
+                    throw Errors.of(
+                            ApiException.outcomeUnknown("a part of it has failed: " + failure.message(), false));
                 }
                 replies.add(fragment.reply());
             }
             return then.apply(replies);
+        }
+
+        boolean mayHaveWritten() {
+            return fragments.stream().anyMatch(Fragment::mayHaveWritten);
         }
     }
 

@@ -39,10 +39,13 @@ final class SearchTransaction {
                 commands.stream().map(each -> each.from(0)).toList(),
                 exec.client.isResp3(),
                 services.limits().requestBytes());
-        return new Plan.Async(() -> services.node()
-                .partitions()
-                .search(table.id(0), query, services.deadline())
-                .thenApply(response -> reply(commands, response)));
+        return new Plan.Async(() -> {
+            long deadlineNanos = services.deadline();
+            return services.routing().acrossSwitch(table, deadlineNanos, routes -> services.node()
+                    .partitions()
+                    .search(routes.id(0), query, deadlineNanos)
+                    .thenApply(response -> reply(commands, response)));
+        });
     }
 
     private static Reply reply(List<Request> commands, SearchReply response) {

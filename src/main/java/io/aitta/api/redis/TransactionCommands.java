@@ -372,8 +372,9 @@ public final class TransactionCommands {
             }
         }
 
+        /** Never LOADING, even for one command: clients would take it for the reply to EXEC, and repeat the transaction. */
         private static Reply error(Throwable failure) {
-            return Reply.error(Errors.of(failure).getMessage());
+            return Reply.error(Errors.of(failure).getMessage().replaceFirst("^LOADING ", "ERR "));
         }
     }
 }

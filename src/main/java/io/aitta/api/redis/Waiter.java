@@ -1,12 +1,19 @@
 package io.aitta.api.redis;
 
+import static java.util.Objects.requireNonNull;
+
+import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
+import io.aitta.api.Routing;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.Command.Permission;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +28,9 @@ public final class Waiter implements Plan {
      */
     private static final Duration HALF_CLOSE_WINDOW = Duration.ofMillis(500);
 
+    private static final Outcome CANCELED =
+            Outcome.newBuilder().setCanceled(true).build();
+
     public final Request request;
     public final Blocking blocking;
 
@@ -33,9 +43,13 @@ public final class Waiter implements Plan {
      */
     private final AtomicReference<@Nullable Reply> interruption = new AtomicReference<>();
 
-    /** Set by {@link #block}, before any other thread can find this waiter. */
-    @SuppressWarnings("NullAway.Init")
-    private volatile Wait wait;
+    /** The latest wait at a primary. The switch of a load ends it, and another follows. Null until the command is sent. */
+    private volatile @Nullable Wait wait;
+
+    /** Whether the command had blocked in an earlier {@link #wait}. */
+    private volatile boolean hasBlocked;
+
+    private volatile boolean isAbandoned;
 
     private final long createdNanos = System.nanoTime();
 
@@ -75,15 +89,8 @@ public final class Waiter implements Plan {
     CompletableFuture<Plan> block(PendingCommand run) {
         var fragment = attempt.fragments().get(0);
         fragment.run = run;
-        var response = new CompletableFuture<WriteReply>();
-        wait = request.services
-                .node()
-                .partitions()
-                .await(
-                        fragment.write(false),
-                        () -> DividedRead.ofPrecheck(fragment.request, fragment.table.slots()),
-                        request.services.deadline(),
-                        response::complete);
+        var response = new CompletableFuture<Void>();
+        send(fragment, request.services.deadline(), response);
         request.client.waiter = this;
         run.unsentPop = isPop() && !run.isSilent ? this : null;
         if (blocking.timeoutMillis() > 0) {
@@ -94,11 +101,10 @@ public final class Waiter implements Plan {
             timer.thenRun(() -> interrupt(Reply.NIL_ARRAY));
             response.thenRun(() -> timer.cancel(false));
         }
-        return response.thenApply(reply -> {
+        return response.thenApply(done -> {
             request.client.waiter = null;
             run.hasBlocked = isWaiting();
-            fragment.onWriteReply(reply);
-            fragment.explainIfSwitched(request.services.routing());
+
             describeRoute(fragment, run.context());
             // Charge the outcome now instead of in the connection's next activation, because one write may wake
             // thousands of
@@ -106,6 +112,83 @@ public final class Waiter implements Plan {
             request.client.collected.resize(fragment.outcomeHeapBytes());
             return fragment.error == null && fragment.outcome().hasCanceled() ? interruption.get() : attempt.next();
         });
+    }
+
+    /**
+     * Sends the command to the generation of its table that is in service, once no switch is in progress.
+     *
+     * @param deadlineNanos until when a command that has not blocked yet waits for a switch
+     * @param response completed when the fragment has its final result
+     */
+    private synchronized void send(Fragment fragment, long deadlineNanos, CompletableFuture<Void> response) {
+        var services = request.services;
+        if (isAbandoned || hasBlocked && interruption.get() != null) {
+            fragment.outcome = CANCELED;
+            response.complete(null);
+            return;
+        }
+        if (services.routing().isSwitching(fragment.table) && mayPause(deadlineNanos)) {
+            sendAfterPause(fragment, deadlineNanos, response);
+            return;
+        }
+        var routes = services.routing().now().successorOf(fragment.table).orElse(fragment.table);
+        var sent = services.node()
+                .partitions()
+                .await(
+                        fragment.write(routes, false),
+                        () -> DividedRead.ofPrecheck(fragment.request, routes.slots()),
+                        services.deadline(),
+                        reply -> {
+                            fragment.onWriteReply(reply);
+                            if (fragment.failure() == null) {
+                                response.complete(null);
+                            } else {
+                                // As a task, because the reply may come before this method has set the wait.
+                                services.fragments()
+                                        .tasks()
+                                        .execute(() -> onFailure(fragment, routes, deadlineNanos, response));
+                            }
+                        });
+        wait = sent;
+        // Another thread may have ended the previous wait instead of this one.
+        if (isAbandoned) {
+            sent.abandon(services.deadline());
+        } else if (interruption.get() != null) {
+            sent.cancel(services.deadline());
+        }
+    }
+
+    /** A command that has blocked waits out any pause of a load, also the copy of a merge, until its own timeout. */
+    private synchronized void onFailure(
+            Fragment fragment, TableRoutes routes, long deadlineNanos, CompletableFuture<Void> response) {
+        hasBlocked = isWaiting();
+        boolean onlyReads = request.command.right() == Permission.READ;
+        boolean isPaused = fragment.isPausedBySwitch(request.services.routing(), routes, onlyReads)
+                || hasBlocked && requireNonNull(fragment.failure()).reason() == ErrorReason.TABLE_PAUSED;
+        if (isPaused && mayPause(deadlineNanos)) {
+            fragment.forgetResult();
+            sendAfterPause(fragment, deadlineNanos, response);
+        } else {
+            response.complete(null);
+        }
+    }
+
+    private boolean mayPause(long deadlineNanos) {
+        return hasBlocked || Routing.hasTimeForSwitch(deadlineNanos);
+    }
+
+    private void sendAfterPause(Fragment fragment, long deadlineNanos, CompletableFuture<Void> response) {
+        request.services
+                .routing()
+                .nextAttempt()
+                .thenRunAsync(
+                        () -> send(fragment, deadlineNanos, response),
+                        request.services.fragments().tasks())
+                .exceptionally(failure -> {
+                    fragment.error = ApiException.of(failure);
+                    response.complete(null);
+                    return null;
+                });
     }
 
     /**
@@ -121,7 +204,11 @@ public final class Waiter implements Plan {
      */
     void abandon() {
         interruption.compareAndSet(null, Reply.NONE);
-        wait.abandon(request.services.deadline());
+        isAbandoned = true;
+        var sent = wait;
+        if (sent != null) {
+            sent.abandon(request.services.deadline());
+        }
     }
 
     /**
@@ -136,7 +223,8 @@ public final class Waiter implements Plan {
 
     /** Whether the command has blocked, because its first attempt has found nothing. */
     boolean isWaiting() {
-        return wait.hasBegun();
+        var sent = wait;
+        return hasBlocked || sent != null && sent.hasBegun();
     }
 
     private static void describeRoute(Fragment fragment, RequestContext context) {
@@ -153,8 +241,9 @@ public final class Waiter implements Plan {
 
     private boolean interrupt(Reply reply) {
         boolean isFirst = interruption.compareAndSet(null, reply);
-        if (isFirst) {
-            wait.cancel(request.services.deadline());
+        var sent = wait;
+        if (isFirst && sent != null) {
+            sent.cancel(request.services.deadline());
         }
         return isFirst;
     }

@@ -5,6 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Seals;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -68,7 +69,10 @@ public record Cursor(SlotRange slots, @Nullable ByteString after, int partition,
             if (bytes.getInt() != table.clusterHash()) {
                 throw bad("it belongs to another cluster");
             }
-            if (bytes.getLong() != table.tableEpoch()) {
+            long tableEpoch = bytes.getLong();
+            if (table.hasReplaced(tableEpoch)) {
+                throw replaced(table);
+            } else if (tableEpoch != table.tableEpoch()) {
                 throw bad("it belongs to another table, or to an earlier one of this name");
             }
             if (bytes.getInt() != part.checksum()) {
@@ -108,6 +112,13 @@ public record Cursor(SlotRange slots, @Nullable ByteString after, int partition,
         crc.update(bytes, 0, CHECKSUM_AT);
         crc.update(bytes, BODY_AT, bytes.length - BODY_AT);
         return (int) crc.getValue();
+    }
+
+    static ApiException replaced(TableRoutes table) {
+        return ApiException.inField(
+                ErrorReason.BAD_CURSOR,
+                "cursor",
+                Seals.replaced(table.name()) + " during the scan; start the scan again, without a cursor");
     }
 
     private static ApiException bad(String why) {

@@ -23,6 +23,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -60,10 +61,25 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
      */
     public Source<ScanResponse, NotUsed> scan(ScanRequest request, Call call) {
         return PageSource.of(
-                () -> new Scan(request, call.remainingNanos(), call.memory()),
-                Scan::next,
-                scan -> scan.rows.releaseSnapshots(),
+                () -> new AtomicReference<>(new Scan(request, call.remainingNanos(), call.memory())),
+                current -> nextPage(current, request),
+                current -> current.get().rows.releaseSnapshots(),
                 call.memory());
+    }
+
+    /** Waits out the switch of a load. Only a scan that has sent no page can continue in the next generation. */
+    private CompletionStage<Optional<ScanResponse>> nextPage(AtomicReference<Scan> current, ScanRequest request) {
+        long deadlineNanos = System.nanoTime() + current.get().pageNanos;
+        return routing.acrossSwitch(current.get().table, deadlineNanos, routes -> {
+            var scan = current.get();
+            if (routes.tableEpoch() != scan.table.tableEpoch()) {
+                if (scan.hasSentPage) {
+                    throw Cursor.replaced(routes);
+                }
+                current.set(new Scan(request, scan.pageNanos, scan.memory));
+            }
+            return current.get().next(deadlineNanos);
+        });
     }
 
     /** Serves one page of a scan. The client passes the response's cursor to get the next page. */
@@ -86,6 +102,8 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
         /** The number of rows left before the limit is reached. */
         private long left;
 
+        private volatile boolean hasSentPage;
+
         /** @throws ApiException if the request is invalid */
         Scan(ScanRequest request, long pageNanos, Reservation memory) {
             this.memory = memory;
@@ -105,13 +123,14 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
         }
 
         /** The next page of a stream; empty after the end. */
-        CompletionStage<Optional<ScanResponse>> next() {
+        CompletionStage<Optional<ScanResponse>> next(long deadlineNanos) {
             if (rows.hasEnded() || left <= 0) {
                 return CompletableFuture.completedFuture(Optional.empty());
             }
-            return page(Math.min(limits.requestBytes(), STREAM_PAGE_BYTES), System.nanoTime() + pageNanos)
+            return page(Math.min(limits.requestBytes(), STREAM_PAGE_BYTES), deadlineNanos)
                     .thenApply(page -> {
                         left -= page.getEntriesCount();
+                        hasSentPage = true;
                         return Optional.of(page);
                     });
         }

@@ -5,6 +5,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Seals;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
@@ -84,11 +85,15 @@ final class WatchLocator {
 
     /** Converts a partition's rejection to the error with which the watch fails. */
     ApiException error(PartitionAccess.Rejection rejection) {
+        if (routing.now().successorOf(table).isPresent()) {
+            return ApiException.of(
+                            ErrorReason.TABLE_NOT_FOUND,
+                            Seals.replaced(table.name()) + "; read the keys again, and start a new watch")
+                    .with("table", table.name());
+        }
         return rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
                         && routing.now().isDropped(table.id(0))
-                ? ApiException.of(
-                                ErrorReason.TABLE_NOT_FOUND,
-                                "the table '" + table.name() + "' has been dropped or replaced")
+                ? ApiException.of(ErrorReason.TABLE_NOT_FOUND, "the table '" + table.name() + "' has been dropped")
                         .with("table", table.name())
                 : ApiException.of(rejection);
     }

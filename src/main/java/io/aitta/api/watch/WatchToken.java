@@ -8,6 +8,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Seals;
 import io.aitta.proto.v1.ErrorReason;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -78,7 +79,10 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
                         "this node does not know the table of the token yet; try again, or ask another node");
             }
             if (tableEpoch != table.tableEpoch()) {
-                throw bad("it belongs to an earlier table of this name");
+                throw bad(
+                        table.hasReplaced(tableEpoch)
+                                ? Seals.replaced(table.name())
+                                : "it belongs to an earlier table of this name");
             }
             if (recoveries != table.recoveries()) {
                 throw expiredByRecovery();

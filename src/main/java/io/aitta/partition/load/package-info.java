@@ -14,6 +14,8 @@
  *       the seals. It rejects older write sessions, so a retry cannot repeat a write of the old generation.
  *   <li><b>A seal is an entry in each log of the old generation</b> ({@code PartitionLoad}), so it also stops the clients of a node
  *       with an old topology. A merge seals against writes before it copies. Every load ends strong reads before its switch.
+ *   <li><b>For a client, the switch is only a pause.</b> Whatever a seal rejects has had no effect, so the ports repeat it in the new
+ *       generation ({@code Routing.isPausedBySwitch}). The seal also ends the blocked commands, which the Redis port then repeats.
  *   <li><b>Only the switch destroys anything</b>, and it is one change of the topology ({@code LoadRules}). A cancellation is another,
  *       and needs no entry: a node ignores the seals that its topology has withdrawn.
  * </ul>

@@ -10,6 +10,7 @@ import io.aitta.partition.replica.Proposer.Evaluated;
 import io.aitta.partition.replica.Replica.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -236,11 +238,27 @@ public final class InFlightWrites {
         skipped.clear();
     }
 
+    /**
+     * Whether no write would change a key if its entry were committed. That is the case at a sealed partition, so its
+     * writes need no unknown outcome when the switch removes the replica.
+     */
+    boolean areWithoutEffect() {
+        return Stream.concat(proposed.stream(), batches.values().stream().flatMap(batch -> batch.writes().stream()))
+                .flatMap(write -> write.outcomes().stream())
+                .allMatch(outcome -> Operations.isRejection(outcome)
+                        || Operations.kindOf(outcome) == Outcome.KindCase.CANCELED
+                        || Operations.kindOf(outcome) == Outcome.KindCase.DELIVERIES);
+    }
+
     void respondAllUnknown(String message) {
-        respondUnknown(proposed, message);
+        respondAll(new WriteReply.Unknown(message));
+    }
+
+    void respondAll(WriteReply response) {
+        tell(proposed, response);
         proposed = List.of();
         proposedTimes = List.of();
-        batches.values().forEach(batch -> respondUnknown(batch.writes(), message));
+        batches.values().forEach(batch -> tell(batch.writes(), response));
         batches.clear();
     }
 

@@ -548,10 +548,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     /**
      * Stops the log. A retiring replica first waits for its outstanding batch: such a replica is rarely the primary, so
-     * the writes are usually returned and can be forwarded.
+     * the writes are usually returned and can be forwarded. A coordinator does not wait, because its batch may need
+     * locks from partitions that were removed with it.
      */
     private Behavior<Command> stopLogIfDone() {
-        if (state instanceof Stopping && !(state.isRetired() && requests.isProposing())) {
+        if (state instanceof Stopping && !(state.isRetired() && requests.isProposing() && !id.isCoordinator())) {
             getContext().stop(local.log());
         }
         return this;
@@ -567,6 +568,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         // This node may stay reachable for several seconds, so the peers would not notice that their primary is gone.
         resigned.ifPresent(this::announceResignation);
         timers.cancelAll();
+        if (stopping.isRetired() && inFlight.areWithoutEffect()) {
+            inFlight.respondAll(new Rejection(ErrorReason.STOPPING, removed()));
+        }
         requests.handleWaiting();
         if (stopping.cause() != StopCause.RETIRE) {
             return Behaviors.stopped();
@@ -576,15 +580,18 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return this;
     }
 
+    private String removed() {
+        return "the replica of " + id + " on " + local.node() + " was removed";
+    }
+
     private Behavior<Command> onPostStop() {
         replicas.remove(local);
         local.progress().withdraw();
         local.electionTicket.setRunning(false);
         requests.takeBackProposal(inFlight);
         inFlight.respondAllUnknown("node " + local.node() + " stopped");
-        var message = state.isRetired()
-                ? "the replica of " + id + " on " + local.node() + " was removed"
-                : "node " + local.node() + " is stopping";
+        var message = state.isRetired() ? removed() : "node " + local.node() + " is stopping";
+
         requests.rejectAll(ErrorReason.STOPPING, message);
         requests.chargeWrites();
         local.cachedEntries.clear();

@@ -216,11 +216,16 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
         var waiter = new QueuedWait(
                 toKey(standIn.key(), standIn.operation()),
                 table.node.clock.nanos() + STAND_IN_NANOS,
-                response -> change(() -> spanning().onStandIn(position, response.reply())));
+                response -> change(() -> spanning().onStandIn(position, ofStandIn(response.reply()))));
         // A stand-in whose element has gone to somebody else keeps its place among the waiters.
         var earlier = registrations.put(position, waiter);
         waiter.since = earlier == null ? 0 : earlier.since;
         table.add(waiter);
+    }
+
+    /** A stand-in takes nothing, so its unknown outcome in a replaced table is as good as a rejection. */
+    private WriteReply ofStandIn(WriteReply reply) {
+        return reply instanceof WriteReply.Unknown ? table.unlessGone(reply) : reply;
     }
 
     @Override

@@ -9,6 +9,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Seals;
 import io.aitta.kv.WriteDelay;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -485,12 +486,23 @@ final class Lane {
         }
     }
 
-    /** Ends all writes and waits, because the table was dropped. */
+    /** Whether a batch or a poll is in flight. Its response comes shortly after its deadline at the latest. */
+    boolean awaitsResponse() {
+        return Iterables.any(window, LaneBatch::isInFlight) || waiters.awaitsPoll();
+    }
+
+    /** Ends all writes and waits, because the table was dropped or replaced. */
     void close() {
         var gone = table.gone();
-        waiters.endAll(gone);
+        String why = table.isReplaced()
+                ? Seals.replaced(partition.table()) + " before the response arrived"
+                : gone.message();
+        // The seal has ended the waiters that were not served. Any other waiter may have a result that never arrived,
+        // and
+        // a merge has copied the effect of its pop.
+        waiters.endAll(table.isReplaced() ? new WriteReply.Unknown(why) : gone);
         queue.removeAll(any -> true).forEach(write -> open.complete(write, gone));
-        completeAsUnknown((batch, write) -> true, gone.message());
+        completeAsUnknown((batch, write) -> true, why);
         window.clear();
     }
 

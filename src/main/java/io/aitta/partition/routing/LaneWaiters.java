@@ -156,6 +156,10 @@ final class LaneWaiters {
         poll();
     }
 
+    boolean awaitsPoll() {
+        return isPolling && !waiters.isEmpty();
+    }
+
     /** See {@link Lane#isIdle}. */
     boolean isIdle() {
         return waiters.isEmpty() && acknowledgedBelow >= deliveredBelow;

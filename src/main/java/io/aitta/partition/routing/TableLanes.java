@@ -6,6 +6,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.round.Round;
+import io.aitta.kv.Seals;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -59,7 +60,7 @@ final class TableLanes {
     /** The blocked commands that the next sweep must visit. */
     private final Set<BlockedCommand> toSweep = new LinkedHashSet<>();
 
-    private boolean isClosed;
+    private volatile boolean isClosed;
 
     /** The actions to run once the lock is released: sending batches, and passing responses to callers. */
     private List<Runnable> effects = new ArrayList<>();
@@ -290,7 +291,13 @@ final class TableLanes {
     }
 
     Rejection gone() {
-        return new Rejection(ErrorReason.PARTITION_NOT_FOUND, "the table '" + first.table() + "' was dropped");
+        return isReplaced()
+                ? new Rejection(ErrorReason.TABLE_PAUSED, Seals.replaced(first.table()) + "; try again")
+                : new Rejection(ErrorReason.PARTITION_NOT_FOUND, "the table '" + first.table() + "' was dropped");
+    }
+
+    boolean isReplaced() {
+        return node.placements.isReplaced(first);
     }
 
     /** Reports that a write has its response, or was replaced by its parts. */
@@ -322,19 +329,26 @@ final class TableLanes {
         return true;
     }
 
-    /** Sweeps all lanes. If the table was dropped, closes them instead and returns false. */
+    /**
+     * Sweeps all lanes. If the table was dropped or replaced, closes them instead, and returns false once all are closed.
+     * A lane of a replaced table first awaits the responses in flight, which show which writes may run in the next generation.
+     */
     boolean sweep() {
         boolean isGone = node.placements.isGone(first);
         apply(null, () -> {
-            isClosed = isGone;
+            var unsettled = isGone && !isClosed && isReplaced()
+                    ? lanes.values().stream().filter(Lane::awaitsResponse).toList()
+                    : List.<Lane>of();
+            isClosed = isGone && unsettled.isEmpty();
             toSweep.forEach(command -> later(command::sweep));
             toSweep.clear();
-            List.copyOf(lanes.values()).forEach(lane -> run(lane, isGone ? Lane::close : Lane::sweep));
+            List.copyOf(lanes.values())
+                    .forEach(lane -> run(lane, isGone && !unsettled.contains(lane) ? Lane::close : Lane::sweep));
         });
         if (!isIdle()) {
             node.sweepSoon.run();
         }
-        return !isGone;
+        return !isClosed;
     }
 
     private synchronized boolean isIdle() {

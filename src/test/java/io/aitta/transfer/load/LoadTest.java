@@ -3,7 +3,9 @@ package io.aitta.transfer.load;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Lists;
 import com.google.common.reflect.Reflection;
+import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
@@ -20,17 +22,30 @@ import io.aitta.proto.v1.AppendRunRequest;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DigestRowsResponse;
+import io.aitta.proto.v1.GetRequest;
+import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.MultiGetRequest;
+import io.aitta.proto.v1.ScanRequest;
+import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.WatchRequest;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BinaryOperator;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -50,6 +65,12 @@ class LoadTest extends SingleNodeFixture {
     private final AittaTable table = aitta.client().table(TABLE).withDeadline(Duration.ofSeconds(30));
     private final LoadTarget node = LoadTarget.of(aitta.client());
 
+    /** Without the Java client, which would hide errors by its retries. */
+    private final ManagedChannel channel = Grpc.newChannelBuilder(endpoints(), InsecureChannelCredentials.create())
+            .build();
+
+    private final KvGrpc.KvBlockingStub stub = KvGrpc.newBlockingStub(channel);
+
     @BeforeEach
     void split() {
         redis.run("SELECT " + TABLE);
@@ -60,6 +81,7 @@ class LoadTest extends SingleNodeFixture {
     @AfterEach
     void close() {
         redis.close();
+        channel.shutdownNow();
         shell.runLine("table cancel-load 7");
     }
 
@@ -92,19 +114,114 @@ class LoadTest extends SingleNodeFixture {
     }
 
     @Test
-    void redisClientsAreToldToRetryIfTheyWaitAtASwitchOrSelectADatabaseThatIsBeingLoaded() throws Exception {
-        try (var worker = new EveryType(aitta.redisAddress())) {
-            worker.run("SELECT " + TABLE);
-            var popped = CompletableFuture.supplyAsync(() -> worker.run("BLPOP jobs 0"));
-            Await.until(
-                    "the worker blocks",
-                    () -> redis.run("INFO clients").toString().contains("blocked_clients:1"));
+    void blockedCommandsContinueInTheNextGeneration() throws Exception {
+        redis.run("XGROUP CREATE stream workers $ MKSTREAM");
+        var threads = Executors.newCachedThreadPool();
+        var replies = Stream.of(
+                        "BLPOP jobs 0",
+                        "BLMOVE {a}from {b}to LEFT LEFT 0",
+                        "BZPOPMIN {a}scores {b}scores 0",
+                        "XREAD BLOCK 0 STREAMS stream $",
+                        "XREADGROUP GROUP workers ann BLOCK 0 STREAMS stream >")
+                .map(command -> threads.submit(() -> {
+                    try (var worker = connect()) {
+                        return worker.run(command).toString();
+                    }
+                }))
+                .toList();
+        threads.shutdown();
+        Await.until(
+                "the workers block", () -> redis.run("INFO clients").toString().contains("blocked_clients:5"));
 
-            run("table merge 7 --yes");
+        run("table merge 7 --yes");
+        Stream.of("RPUSH jobs j", "RPUSH {a}from m", "ZADD {b}scores 1 z", "XADD stream 1-1 f v")
+                .forEach(redis::run);
 
-            assertThatThrownBy(popped::join).hasMessageContaining("LOADING");
+        assertThat(Lists.transform(replies, Futures::getUnchecked))
+                .containsExactly(
+                        "[jobs, j]",
+                        "m",
+                        "[{b}scores, z, 1]",
+                        "[[stream, [[1-1, [f, v]]]]]",
+                        "[[stream, [[1-1, [f, v]]]]]");
+    }
+
+    @Test
+    void requestsOfEveryKindWaitForASwitchAndWritesAreAppliedOnce() throws IOException {
+        var key = ByteString.copyFromUtf8("a");
+        var clients = new ArrayList<Consumer<EveryType>>();
+        Stream.of("MGET a b", "EVAL_RO return(redis.call('get','a')) 1 a", "SCAN 0", "KEYS a", "DBSIZE", "RANDOMKEY")
+                .forEach(read -> clients.add(client -> client.run(read)));
+        clients.add(client -> Stream.of("MULTI", "GET a", "EXEC").forEach(client::run));
+        clients.add(client ->
+                stub.get(GetRequest.newBuilder().setTable(TABLE).setKey(key).build()));
+        clients.add(client -> stub.scan(
+                        ScanRequest.newBuilder().setTable(TABLE).setLimit(1).build())
+                .forEachRemaining(page -> {}));
+        clients.add(client -> assertThat(stub.multiGet(MultiGetRequest.newBuilder()
+                                .setTable(TABLE)
+                                .addKeys(key)
+                                .build())
+                        .getReads(0)
+                        .hasError())
+                .isFalse());
+        clients.add(client ->
+                stub.set(SetRequest.newBuilder().setTable(TABLE).setKey(key).build()));
+        var last = new AtomicLong();
+        clients.add(client -> assertThat((long) client.run("INCR counter"))
+                .as("the counter begins again in each generation")
+                .satisfies(count -> assertThat(count).isIn(1L, last.getAndSet(count) + 1)));
+
+        var isDone = new AtomicBoolean();
+        var threads = Executors.newCachedThreadPool();
+        var running = clients.stream()
+                .map(request -> threads.submit(() -> {
+                    try (var client = connect()) {
+                        do {
+                            request.accept(client);
+                        } while (!isDone.get());
+                    }
+                }))
+                .toList();
+        threads.shutdown();
+        try {
+            for (int i = 0; i < 2; i++) {
+                var loader = begin(LoadMode.LOAD_MODE_OVERWRITE, node);
+                loader.fill(keys(loader, 2, "x"));
+                loader.finish(List.of());
+            }
+        } finally {
+            isDone.set(true);
         }
+        running.forEach(Futures::getUnchecked);
+    }
 
+    @Test
+    void aFlushAllThatAMergeRejectsHasFlushedNoDatabase() {
+        var other = aitta.client().table("default");
+        other.set("kept", "1").await();
+        begin(LoadMode.LOAD_MODE_MERGE, node).merge();
+
+        assertThatThrownBy(() -> redis.run("FLUSHALL")).hasMessageStartingWith("LOADING");
+        assertThat(other.get("kept").await()).isPresent();
+    }
+
+    @Test
+    void aScanAndAWatchAreToldThatTheTableWasReplaced() {
+        var scan = ScanRequest.newBuilder().setTable(TABLE).setLimit(1);
+        scan.setCursor(stub.scanPage(scan.build()).getCursor());
+        var events = stub.watch(WatchRequest.newBuilder().setTable(TABLE).build());
+        events.next();
+
+        run("table merge 7 --yes");
+
+        assertThatThrownBy(() -> stub.scanPage(scan.build())).hasMessageContaining("was replaced by");
+        assertThatThrownBy(() -> events.forEachRemaining(event -> {})).hasMessageContaining("was replaced by");
+        assertThat(node.describe(TABLE).getTable().getFormerPartitions()).isEqualTo(2);
+    }
+
+    @Test
+    void redisClientsAreToldToRetryIfTheySelectADatabaseThatIsBeingLoaded() {
         TableLoader.begin(
                 node,
                 request(LoadMode.LOAD_MODE_IF_EMPTY)
@@ -238,6 +355,12 @@ class LoadTest extends SingleNodeFixture {
         assertThatThrownBy(
                         () -> loader.fill((slots, sink) -> keys(loader, 10, "x").write(SlotRange.ALL, sink)))
                 .hasMessageContaining("belongs to another partition");
+    }
+
+    private EveryType connect() {
+        var client = new EveryType(aitta.redisAddress());
+        client.run("SELECT " + TABLE);
+        return client;
     }
 
     private BeginLoadRequest.Builder request(LoadMode mode) {

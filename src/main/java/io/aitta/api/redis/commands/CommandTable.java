@@ -9,6 +9,7 @@ import io.aitta.api.redis.ConnectionCommands;
 import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.Modules;
 import io.aitta.api.redis.Monitors;
+import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.ScriptCommands;
 import io.aitta.api.redis.TimeCommand;
@@ -23,6 +24,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * All supported commands: those of {@link DataCommands}, and those that need the connection or the node. Any other
@@ -72,21 +75,21 @@ public final class CommandTable {
         add("script", -2, Permission.READ, Keys.NONE, ScriptCommands::plan);
 
         // Scans.
-        addExclusive("dbsize", 1, Permission.READ, Keys.TABLE, new SizeCommand(estimatesDbsize)::plan);
+        addTableRead("dbsize", 1, Keys.TABLE, new SizeCommand(estimatesDbsize)::plan);
         add("hscan", -3, Permission.READ, Keys.ONE, HashScans::scan);
-        addExclusive("keys", 2, Permission.READ, Keys.TABLE, ScanCommands::keys);
-        addExclusive("randomkey", 1, Permission.READ, Keys.TABLE, ScanCommands::randomKey);
-        addExclusive("scan", -2, Permission.READ, Keys.TABLE, ScanCommands::scan);
+        addTableRead("keys", 2, Keys.TABLE, ScanCommands::keys);
+        addTableRead("randomkey", 1, Keys.TABLE, ScanCommands::randomKey);
+        addTableRead("scan", -2, Keys.TABLE, ScanCommands::scan);
 
         // Search. A search is exclusive, so that it sees the earlier writes of its connection.
         add("ft.create", -2, Permission.WRITE, Keys.NONE, SearchCommands::create);
         addExclusive("ft.drop", -2, Permission.WRITE, Keys.NONE, SearchCommands::drop);
         addExclusive("ft.dropindex", -2, Permission.WRITE, Keys.NONE, SearchCommands::drop);
-        addExclusive("ft.aggregate", -3, Permission.READ, Keys.NONE, SearchCommands::search);
+        addTableRead("ft.aggregate", -3, Keys.NONE, SearchCommands::search);
         addExclusive("ft.cursor", -4, Permission.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.info", 2, Permission.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.search", -3, Permission.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.tagvals", 3, Permission.READ, Keys.NONE, SearchCommands::search);
+        addTableRead("ft.info", 2, Keys.NONE, SearchCommands::search);
+        addTableRead("ft.search", -3, Keys.NONE, SearchCommands::search);
+        addTableRead("ft.tagvals", 3, Keys.NONE, SearchCommands::search);
         add("module", -2, Permission.ANY_TOKEN, Keys.NONE, Modules::module);
 
         // Transactions. This WATCH replaces the data command of the same name, which it calls to read the keys'
@@ -166,6 +169,29 @@ public final class CommandTable {
 
     private void add(String name, int arity, Permission right, Keys keys, Handler handler) {
         commands.put(name, new Command(name, arity, right, keys, false, handler));
+    }
+
+    /** Adds an exclusive read that has no fragments. If the switch of a load interrupts it, it begins again. */
+    private void addTableRead(String name, int arity, Keys keys, Handler handler) {
+        addExclusive(name, arity, Permission.READ, keys, request -> {
+            var first = handler.plan(request);
+            if (request.isQueued()) {
+                return first;
+            }
+            var isBegun = new AtomicBoolean();
+            return new Plan.Later(() -> request.services
+                    .routing()
+                    .acrossSwitch(
+                            request.table(),
+                            request.services.deadline(),
+                            routes -> start(isBegun.getAndSet(true) ? handler.plan(request.in(routes)) : first)));
+        });
+    }
+
+    private static CompletionStage<Plan> start(Plan plan) {
+        return plan instanceof Plan.Later later
+                ? later.work().get()
+                : ((Plan.Async) plan).work().get().thenApply(reply -> reply);
     }
 
     private void addExclusive(String name, int arity, Permission right, Keys keys, Handler handler) {

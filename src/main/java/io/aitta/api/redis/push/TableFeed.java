@@ -95,7 +95,12 @@ final class TableFeed {
     /** Why the feed cannot continue in this topology; empty if it can. */
     Optional<String> endedBy(RoutingTable routing) {
         if (routing.isDropped(first)) {
-            return Optional.of("it was dropped, possibly with events that were not read yet");
+            boolean isReplaced = routing.hasTable(first.table())
+                    && routing.table(first.table()).hasReplaced(first.tableEpoch());
+            return Optional.of(
+                    isReplaced
+                            ? "a restore, an import or a merge has replaced it, and loaded keys cause no events"
+                            : "it was dropped, possibly with events that were not read yet");
         }
         return routing.table(first.table()).recoveries() == recoveries
                 ? Optional.empty()

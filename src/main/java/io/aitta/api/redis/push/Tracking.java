@@ -163,6 +163,7 @@ public final class Tracking {
             table = tables.get(locked.sibling(0));
         }
         if (table == null) {
+            endEarlierGenerations(locked);
             return CompletableFuture.completedFuture(null);
         }
         return indexAfterLocks(locked)
@@ -201,12 +202,24 @@ public final class Tracking {
 
     private synchronized CompletableFuture<Void> reached(LogPosition position) {
         var table = tables.get(position.partition().sibling(0));
+        if (table == null) {
+            endEarlierGenerations(position.partition());
+        }
         if (table == null || table.hasReached(position)) {
             return CompletableFuture.completedFuture(null);
         }
         var wait = new Wait(position, new CompletableFuture<>());
         table.waits.add(wait);
         return wait.done();
+    }
+
+    /** A client may write to a table's next generation before {@link #refresh} has emptied its cache of the earlier one. */
+    private synchronized void endEarlierGenerations(PartitionId written) {
+        tables.values().stream()
+                .filter(table -> table.feed.first.table().equals(written.table())
+                        && table.feed.first.tableEpoch() < written.tableEpoch())
+                .toList()
+                .forEach(Table::end);
     }
 
     public synchronized Map<String, Integer> statistics() {

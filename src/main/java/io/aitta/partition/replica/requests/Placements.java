@@ -111,6 +111,11 @@ public interface Placements {
     /** Whether the partition was removed, so that its remaining data can be removed too. */
     boolean isGone(PartitionId partition);
 
+    /** Whether a load has put a later generation of the partition's table into service. */
+    default boolean isReplaced(PartitionId partition) {
+        return false;
+    }
+
     /** Whether the partition belongs to a generation that is being loaded, and that clients cannot see yet. */
     default boolean isHidden(PartitionId partition) {
         return false;

@@ -46,7 +46,7 @@
 
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
-    <!-- 1.7.1 limits frames (see TcpFraming), but its BOM, pekko-persistence-typed and other modules could not be resolved. -->
+    <!-- The BOM of 1.7.1, its pekko-persistence-typed and other modules could not be resolved. -->
     <pekko.version>1.7.0</pekko.version>
     <!-- 1.4 fixes published advisories, but its BOM and its spray-json module, which Pekko Management needs, could not be resolved. -->
     <pekko.http.version>1.4.2</pekko.http.version>
@@ -464,8 +464,6 @@
           <execution>
             <id>default-jar</id>
             <configuration>
-              <!-- This jar is also a library, which must not replace classes of an application's Pekko. -->
-              <excludes><exclude>org/**</exclude></excludes>
               <archive>
                 <!-- 'java -jar' works wherever lib/ lies beside the jar: in target/ and in the distribution. -->
                 <manifest>
@@ -475,23 +473,10 @@
                   <classpathPrefix>lib/</classpathPrefix>
                 </manifest>
                 <manifestEntries>
-                  <!-- Maven puts this entry before the dependencies, so the patch takes precedence over pekko-remote. -->
-                  <Class-Path>lib/aitta-${project.version}-pekko-patch.jar</Class-Path>
                   <!-- RocksDB and Netty load native libraries, about which JDK 24 and newer would warn. -->
                   <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
                 </manifestEntries>
               </archive>
-            </configuration>
-          </execution>
-          <execution>
-            <!-- TcpFraming, which replaces a class of Pekko: see the package io.aitta.internals. -->
-            <id>pekko-patch</id>
-            <phase>package</phase>
-            <goals><goal>jar</goal></goals>
-            <configuration>
-              <classifier>pekko-patch</classifier>
-              <includes><include>org/apache/pekko/**</include></includes>
-              <outputDirectory>${project.build.directory}/lib</outputDirectory>
             </configuration>
           </execution>
           <execution>

@@ -15,10 +15,6 @@
       <outputDirectory>lib</outputDirectory>
       <destName>rocksdbjni-${rocksdb.version}.jar</destName>
     </file>
-    <file>
-      <source>target/lib/aitta-${project.version}-pekko-patch.jar</source>
-      <outputDirectory>lib</outputDirectory>
-    </file>
     <file><source>aitta</source><outputDirectory>bin</outputDirectory><fileMode>0755</fileMode></file>
     <file><source>src/main/resources/reference.conf</source><outputDirectory>docs</outputDirectory></file>
   </files>

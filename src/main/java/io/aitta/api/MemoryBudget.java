@@ -1,9 +1,11 @@
 package io.aitta.api;
 
+import com.google.common.collect.HashMultiset;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.rpc.Code;
 import io.aitta.common.HeapShare;
 import io.aitta.proto.v1.ErrorReason;
+import java.net.InetAddress;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
@@ -12,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +30,8 @@ import org.slf4j.LoggerFactory;
  * <p>Two totals are each limited to half of the budget: the memory of unauthenticated connections, and the fixed cost
  * of all connections. When either total exceeds that, only unauthenticated connections are evicted. Otherwise a flood
  * of small connections could fill the budget, and an ordinary client would be evicted as the largest consumer.
+ * Conversely, unauthenticated connections may always use a sixteenth of the budget, so that clients cannot displace
+ * health checks.
  *
  * <p>Thread-safe. A charge takes the lock of its account; only an eviction takes the lock of the budget.
  */
@@ -35,7 +40,7 @@ public final class MemoryBudget {
 
     /**
      * For eviction, the memory of unauthenticated connections is rounded down to a multiple of this size. Among those
-     * with the most memory, the oldest is evicted, so that a new connection has time to authenticate.
+     * with the most memory, the oldest of the address that has the most is evicted, so that a flood evicts its own.
      */
     private static final int SIZE_CLASS_BYTES = 256 << 10;
     /** The least that counts as a large consumer, so that a connection with one value in transit is not one. */
@@ -44,9 +49,6 @@ public final class MemoryBudget {
     private static final Comparator<Usage> OLDEST_LAST = Comparator.comparingLong(usage -> -usage.account.id);
     private static final Comparator<Usage> BY_SIZE =
             Comparator.comparingLong(Usage::bytes).thenComparing(OLDEST_LAST);
-    private static final Comparator<Usage> BY_SIZE_CLASS = Comparator.<Usage>comparingLong(
-                    usage -> usage.bytes / SIZE_CLASS_BYTES)
-            .thenComparing(OLDEST_LAST);
 
     private final long limit;
     private final AtomicLong used = new AtomicLong();
@@ -75,7 +77,12 @@ public final class MemoryBudget {
      * @param fixedBytes what the connection costs while it is idle
      */
     public Account open(String name, int fixedBytes) {
-        var account = new Account(name, fixedBytes);
+        return open(name, InetAddress.getLoopbackAddress(), fixedBytes);
+    }
+
+    /** Like {@link #open(String, int)}, for a connection from this address. */
+    public Account open(String name, InetAddress from, int fixedBytes) {
+        var account = new Account(name, from, fixedBytes);
         usedFixed.addAndGet(fixedBytes);
         accounts.add(account);
         account.charge(fixedBytes);
@@ -115,10 +122,9 @@ public final class MemoryBudget {
 
     private Optional<Usage> victim(Account charged) {
         if (isCrowded()) {
-            var unauthenticated = accounts.stream()
-                    .map(Account::usage)
-                    .filter(usage -> !usage.isAuthenticated)
-                    .max(BY_SIZE_CLASS);
+            // If only the fixed costs are too high, it would not help to evict a connection that has none.
+            boolean isTooMuch = usedUnauthenticated.get() > limit / 2;
+            var unauthenticated = unauthenticatedVictim(account -> isTooMuch || account.fixedBytes > 0);
             if (unauthenticated.isPresent()) {
                 return unauthenticated;
             }
@@ -132,8 +138,26 @@ public final class MemoryBudget {
         long large = Math.max(limit / 16, MIN_LARGE_BYTES);
         return accounts.stream()
                 .map(Account::usage)
+                .filter(usage -> usage.isAuthenticated || usedUnauthenticated.get() > limit / 16)
                 .max(BY_SIZE)
-                .map(largest -> own.bytes > Math.max(large, largest.bytes / 2) ? own : largest);
+                .map(largest -> own.bytes > Math.max(large, largest.bytes / 2) ? own : largest)
+                .flatMap(chosen -> chosen.isAuthenticated || chosen.bytes >= SIZE_CLASS_BYTES
+                        ? Optional.of(chosen)
+                        : unauthenticatedVictim(account -> true));
+    }
+
+    private Optional<Usage> unauthenticatedVictim(Predicate<Account> isCandidate) {
+        var candidates = accounts.stream()
+                .filter(isCandidate)
+                .map(Account::usage)
+                .filter(usage -> !usage.isAuthenticated)
+                .toList();
+        var addresses = HashMultiset.<InetAddress>create();
+        candidates.forEach(usage -> addresses.add(usage.account.from));
+        return candidates.stream()
+                .max(Comparator.<Usage>comparingLong(usage -> usage.bytes / SIZE_CLASS_BYTES)
+                        .thenComparingInt(usage -> addresses.count(usage.account.from))
+                        .thenComparing(OLDEST_LAST));
     }
 
     private void evict(Usage victim) {
@@ -179,6 +203,7 @@ public final class MemoryBudget {
     public final class Account implements AutoCloseable {
         private final long id = lastId.incrementAndGet();
         private final String name;
+        private final InetAddress from;
         private final int fixedBytes;
         private final CompletableFuture<ApiException> evicted = new CompletableFuture<>();
         private final Map<Reservation, Runnable> releaseActions = new ConcurrentHashMap<>(1);
@@ -189,8 +214,9 @@ public final class MemoryBudget {
         private volatile boolean isClosed;
         private volatile boolean isEvicted;
 
-        private Account(String name, int fixedBytes) {
+        private Account(String name, InetAddress from, int fixedBytes) {
             this.name = name;
+            this.from = from;
             this.fixedBytes = fixedBytes;
         }
 
@@ -201,13 +227,22 @@ public final class MemoryBudget {
 
         /** Reports that the client has passed authentication, or has sent a valid request to a node without tokens. */
         public void authenticated() {
-            if (isAuthenticated) {
+            setAuthenticated(true);
+        }
+
+        /** Reports that the client has logged out, or that its token is no longer valid. */
+        public void unauthenticated() {
+            setAuthenticated(false);
+        }
+
+        private void setAuthenticated(boolean isNow) {
+            if (isAuthenticated == isNow) {
                 return;
             }
             synchronized (this) {
-                if (!isAuthenticated && !isClosed) {
-                    usedUnauthenticated.addAndGet(-bytes);
-                    isAuthenticated = true;
+                if (isAuthenticated != isNow && !isClosed) {
+                    usedUnauthenticated.addAndGet(isNow ? -bytes : bytes);
+                    isAuthenticated = isNow;
                 }
             }
         }

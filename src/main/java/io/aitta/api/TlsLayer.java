@@ -14,7 +14,7 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.TLS;
 import org.apache.pekko.util.ByteString;
 
-/** The TLS stage of the gRPC and HTTP ports, with plain bytes on both sides. */
+/** The TLS stage of the gRPC, HTTP and cluster ports, with plain bytes on both sides. */
 public final class TlsLayer {
     /** The number of stream elements buffered in each direction. They are not charged to the memory budget. */
     private static final int BUFFER = 4;

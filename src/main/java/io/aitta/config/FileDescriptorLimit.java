@@ -39,6 +39,11 @@ public final class FileDescriptorLimit {
         return share(wanted, 8);
     }
 
+    /** The most unauthenticated connections on each of the two ports for other nodes: a sixteenth of the limit. */
+    public static int forHandshakes() {
+        return share(Integer.MAX_VALUE, 16);
+    }
+
     /**
      * How many files of the store, and how many of the journal, are kept open so that they can be restored if they are
      * deleted. Each of the two gets 1/32 of the available descriptors.

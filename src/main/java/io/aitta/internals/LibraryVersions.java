@@ -5,8 +5,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.apache.pekko.remote.artery.tcp.TcpFraming;
-import org.apache.pekko.stream.stage.GraphStage;
 import org.h2.engine.Constants;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,9 +16,6 @@ import org.slf4j.LoggerFactory;
  * <p>Another patch release causes only a warning, so that an application can take security fixes. Another minor or
  * major release is rejected: changed internals could fail long after the start, or cost H2's file its durability.
  * Of each project, only the core module is checked.
- *
- * <p>While our {@code TcpFraming} replaces Pekko's, as it does in the {@code aitta} command, even another patch release of
- * Pekko is rejected: 1.7.1 calls another constructor.
  */
 public final class LibraryVersions {
     private static final Logger log = LoggerFactory.getLogger(LibraryVersions.class);
@@ -31,26 +26,15 @@ public final class LibraryVersions {
             "A test can instead use AittaExtension.cluster(n), and also depend on"
                     + " io.aitta:aitta with the classifier 'node'. Its nodes then have their own libraries.";
 
-    /**
-     * @param name the library's name for the user, with its Maven artifacts
-     * @param hasReplacedClass whether a class of Aitta replaces one of the library, which ties it to one release
-     */
-    record Library(String name, String builtFor, String found, boolean hasReplacedClass) {
-        Library(String name, String builtFor, String found) {
-            this(name, builtFor, found, false);
-        }
-
+    /** @param name the library's name for the user, with its Maven artifacts */
+    record Library(String name, String builtFor, String found) {
         /** Why a node must not run with this library, and what to do; absent if it may. */
         Optional<String> problem() {
-            boolean isCompatible = hasReplacedClass
-                    ? builtFor.equals(found)
-                    : minorRelease(builtFor).equals(minorRelease(found));
-            if (isUnknown() || isCompatible) {
+            if (isUnknown() || minorRelease(builtFor).equals(minorRelease(found))) {
                 return Optional.empty();
             }
             return Optional.of(difference() + " Aitta uses internals of this library, which may differ in that release."
                     + " Set the version to " + builtFor + " in your build's dependency management."
-                    + (hasReplacedClass ? " In a distribution, restore the original jars in lib/." : "")
                     + (name.equals(H2) ? adviceForSpring("h2", builtFor) : ""));
         }
 
@@ -117,9 +101,7 @@ public final class LibraryVersions {
                 new Library(
                         "Pekko (org.apache.pekko:pekko-actor and its sibling modules)",
                         read(BUILT_FOR, "pekko"),
-                        read("version.conf", "pekko.version"),
-                        // Pekko's own class extends a parser instead.
-                        GraphStage.class.equals(TcpFraming.class.getSuperclass())),
+                        read("version.conf", "pekko.version")),
                 new Library(
                         "Pekko HTTP (org.apache.pekko:pekko-http and pekko-http-core)",
                         read(BUILT_FOR, "pekko-http"),

@@ -11,14 +11,13 @@
  *   <li>{@code ArteryConnections}: no API reopens the connections to a node, and Artery leaks abandoned streams. It
  *       reads a private field by reflection, which the compiler does not check. Run {@code ArteryConnectionsTest}, also
  *       without the sweep, to learn whether the leak is fixed.
+ *   <li>{@code ArteryListener}: no setting or hook limits the connections, handshakes and frames of the cluster port. It
+ *       uses two private fields by reflection. Compare {@code ClusterPort} with the way in which the new release
+ *       assembles an inbound connection, and run {@code ListenersTest} and {@code PortFuzzTest}.
  *   <li>{@code ClusterReachability}: the public events do not say which member cannot reach another. Check that
  *       subscribers to all cluster events still get the internal one, which Pekko's split brain resolver uses too.
  *   <li>{@code EventSourcing}: the Java API cannot turn off the publishing of events. Check whether it can now.
  *   <li>{@code SilentShutdown}: no API stops a member without telling the others. Run {@code InProcessClusterIT}.
- *   <li>{@code TcpFraming} is in Pekko's own package, because it replaces Pekko's class: no setting or hook limits the
- *       frames of the cluster port. It is packaged in a jar of its own, which applications that embed a node do not
- *       get. Pekko 1.7.1 limits the length of a frame (apache/pekko#3525), but not the sum of incomplete frames, and
- *       calls another constructor. At that upgrade, adapt the class or delete it. Run {@code PortFuzzTest}.
  * </ul>
  *
  * <h2>Pekko HTTP and Pekko gRPC</h2>

@@ -60,6 +60,12 @@ record ClusterLink(
         base.lifecycle().started(system);
 
         var view = TopologyView.start(system, file);
+        ClusterPort.open(
+                system,
+                NodeSystem.bindHost(config, node),
+                portOf(system),
+                base.security().nodeTls(),
+                () -> view.current().nodes().size());
         // This precedes the replicas, which would otherwise trim their binlogs by the retention of the file.
         base.opened(view.subscribe(topology -> base.live().setClusterValues(topology.settings())));
         var addresses = RememberedAddresses.load(base.self(), node, portOf(system), view.current(), file);

@@ -61,9 +61,11 @@ final class NodeSystem {
     }
 
     /**
+     * Starts the actor system, whose remoting listens on a free port until {@link ClusterPort} replaces that socket.
+     *
      * @param replicationPort the port for replicas, which the other nodes learn from the cluster
      * @param tls absent: connections between nodes are not encrypted
-     * @throws ConfigException if the cluster port cannot be opened
+     * @throws ConfigException if this machine cannot listen on the bind address
      */
     static ActorSystem<Void> start(
             Config config, NodeSettings node, NodeId self, int replicationPort, Optional<NodeTls> tls) {
@@ -74,6 +76,8 @@ final class NodeSystem {
                 node.host(),
                 BIND_HOST,
                 bindHost(config, node),
+                "pekko.remote.artery.bind.port",
+                0,
                 "pekko.remote.artery.canonical.port",
                 node.clusterPort(),
                 "pekko.cluster.roles",

@@ -1,6 +1,7 @@
 package io.aitta.security;
 
 import java.time.Duration;
+import java.util.List;
 
 /**
  * The caller of a connection or stream. Check its permissions again for every request, because a token may be revoked
@@ -31,6 +32,26 @@ public interface Principal {
     /** Checks that the caller may see the settings, partitions and statistics of a table, as opposed to its keys. */
     default void requireDescribe(String table) {
         require(Role.READ_ONLY, table.startsWith("_") ? Grant.ALL : table);
+    }
+
+    /** Whether the token is still valid. */
+    default boolean isKnown() {
+        try {
+            requireKnown();
+            return true;
+        } catch (AccessDenied denied) {
+            return false;
+        }
+    }
+
+    /**
+     * The grants that were removed from the caller or replaced since the previous call of this method, or else since the
+     * caller authenticated. Other grants may still give the same roles.
+     *
+     * @throws AccessDenied if the token is no longer valid
+     */
+    default List<Grant> takeRemovedGrants() {
+        return List.of();
     }
 
     /** Whether the caller has a role for a table. */

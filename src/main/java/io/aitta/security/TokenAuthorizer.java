@@ -122,11 +122,15 @@ public final class TokenAuthorizer implements Authorizer {
         private final String hash;
         private final String name;
         private volatile Lookup found;
+        /** The grants at the last call of {@link #takeRemovedGrants}. */
+        private volatile List<Grant> reported;
 
         TokenPrincipal(String hash, Lookup found) {
             this.hash = hash;
             this.found = found;
-            this.name = valid(found).name();
+            var holder = valid(found);
+            this.name = holder.name();
+            this.reported = holder.grants();
         }
 
         private TokenEntry holder() {
@@ -160,6 +164,16 @@ public final class TokenAuthorizer implements Authorizer {
         @Override
         public void requireKnown() {
             holder();
+        }
+
+        @Override
+        public List<Grant> takeRemovedGrants() {
+            var before = reported;
+            var now = holder().grants();
+            reported = now;
+            return before.equals(now)
+                    ? List.of()
+                    : before.stream().filter(grant -> !now.contains(grant)).toList();
         }
 
         @Override

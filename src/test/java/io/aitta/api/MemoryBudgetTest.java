@@ -3,6 +3,7 @@ package io.aitta.api;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.net.InetAddresses;
 import io.aitta.api.MemoryBudget.Account;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
@@ -98,6 +99,33 @@ class MemoryBudgetTest {
 
         assertThat(budget.open("one more", 1).isClosed()).isTrue();
         assertThat(budget.used()).isEqualTo(32 * MIB);
+    }
+
+    @Test
+    void aFloodFromOneAddressDoesNotEvictAHealthCheckFromAnother() {
+        var probe = probe();
+        IntStream.range(0, 2000).forEach(i -> budget.open("anonymous", 64 << 10));
+
+        assertThat(probe.isClosed()).isFalse();
+    }
+
+    @Test
+    void aUserWithManySmallConnectionsDoesNotEvictAHealthCheck() {
+        var probe = probe();
+        for (int i = 0; i < 600; i++) {
+            var account = budget.open("one of many", 64 << 10);
+            account.authenticated();
+            account.reserve().add(96 << 10);
+        }
+        IntStream.range(0, 600).forEach(i -> budget.open("idle", 64 << 10).authenticated());
+
+        assertThat(probe.isClosed()).isFalse();
+    }
+
+    private Account probe() {
+        var account = budget.open("a health check", InetAddresses.forString("10.0.0.1"), 0);
+        account.reserve().add(224 << 10);
+        return account;
     }
 
     @Test

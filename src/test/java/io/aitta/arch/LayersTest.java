@@ -188,8 +188,6 @@ class LayersTest {
                 .that()
                 // Pekko gRPC generates the classes in io.grpc.
                 .resideOutsideOfPackages("io.aitta.internals", "io.grpc..")
-                .and()
-                .haveNameNotMatching("org\\.apache\\.pekko\\.remote\\.artery\\.tcp\\.TcpFraming(\\$.*)?")
                 .should()
                 .dependOnClassesThat(internalType)
                 .orShould()

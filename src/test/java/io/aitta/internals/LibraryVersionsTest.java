@@ -23,13 +23,6 @@ class LibraryVersionsTest {
     }
 
     @Test
-    void anotherPatchReleaseOfPekkoIsRejectedWhileTcpFramingIsReplaced() {
-        var pekko = LibraryVersions.onClassPath().get(0);
-        var newer = new Library(pekko.name(), "1.7.0", "1.7.1", pekko.hasReplacedClass());
-        assertThat(newer.problem().orElseThrow()).contains("is 1.7.1", "Set the version to 1.7.0");
-    }
-
-    @Test
     void anotherMinorOrMajorReleaseIsRejected() {
         for (String found : new String[] {"1.6.0", "1.70.0", "2.7.0"}) {
             assertThat(new Library("Pekko", "1.7.0", found).problem().orElseThrow())

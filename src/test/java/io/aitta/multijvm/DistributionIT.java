@@ -58,9 +58,6 @@ class DistributionIT {
                 .results()
                 .toList();
         for (Path library : list(home.resolve("lib"))) {
-            if (library.endsWith(pekkoPatch())) {
-                continue; // Aitta's own code, under Aitta's license
-            }
             String name = library.getFileName().toString();
             var own = entries.stream()
                     .filter(entry ->
@@ -89,21 +86,6 @@ class DistributionIT {
                     .as("%s belongs to a dependency", text)
                     .isTrue();
         }
-    }
-
-    @Test
-    void theClassThatReplacesPekkosIsInItsOwnJarWhichComesFirst() throws IOException {
-        Path aitta = home.resolve("aitta-" + version + ".jar");
-        assertThat(files(aitta)).noneMatch(file -> file.startsWith("org/"));
-        assertThat(files(home.resolve(pekkoPatch()))).contains("org/apache/pekko/remote/artery/tcp/TcpFraming.class");
-        try (var jar = new JarFile(aitta.toFile())) {
-            assertThat(jar.getManifest().getMainAttributes().getValue("Class-Path"))
-                    .startsWith(pekkoPatch() + " ");
-        }
-    }
-
-    private static String pekkoPatch() {
-        return "lib/aitta-" + version + "-pekko-patch.jar";
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.aitta.api.grpc;
 
 import io.aitta.config.FileDescriptorLimit;
+import io.aitta.security.ConnectionGate;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.Materializer;
@@ -12,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the number of connections to the gRPC port ({@code aitta.grpc.connections}). Further clients get GOAWAY with
- * the reason, and the connection is closed. With TLS the connection is just closed, because sending the reason would
- * cost a handshake.
+ * Limits the number of connections to the gRPC port ({@code aitta.grpc.connections}). If all are authenticated,
+ * further clients get GOAWAY with the reason, and the connection is closed. With TLS the connection is just closed,
+ * because sending the reason would cost a handshake.
  */
 final class ConnectionLimit {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionLimit.class);
@@ -24,13 +25,15 @@ final class ConnectionLimit {
     private final Materializer materializer;
     private final boolean isPlaintext;
     private final int max;
-    private final AtomicInteger open = new AtomicInteger();
+    private final ConnectionGate gate;
     private final AtomicInteger lingering = new AtomicInteger();
 
     ConnectionLimit(int wanted, boolean isPlaintext, Materializer materializer) {
         this.isPlaintext = isPlaintext;
         this.materializer = materializer;
         max = FileDescriptorLimit.forClients(wanted);
+        gate = new ConnectionGate("gRPC", max, max, ConnectionGate.HANDSHAKE_TIMEOUT);
+        gate.sweepOn(materializer.system());
         if (max < wanted) {
             LOG.warn(
                     "This process may open only {} files, so it serves {} clients at a time, not {}. Raise the limit to 65536"
@@ -41,22 +44,12 @@ final class ConnectionLimit {
         }
     }
 
-    /** Counts a new connection until {@link #release()}, or closes it and returns false. Called by one thread. */
-    boolean admit(IncomingConnection connection) {
-        if (open.get() < max) {
-            open.incrementAndGet();
-            return true;
-        }
-        reject(connection);
-        return false;
+    ConnectionGate gate() {
+        return gate;
     }
 
-    /** Reports that an admitted connection has closed. Thread-safe. */
-    void release() {
-        open.decrementAndGet();
-    }
-
-    private void reject(IncomingConnection connection) {
+    /** Closes a connection that the gate has not admitted. */
+    void reject(IncomingConnection connection) {
         boolean canExplain = isPlaintext && lingering.get() < MAX_LINGERING;
         String reason = "this node has reached its limit of " + max
                 + " connections; connect to another node, or close unused connections";

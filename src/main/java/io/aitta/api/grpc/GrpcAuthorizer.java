@@ -5,6 +5,8 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
+import io.aitta.api.ClientConnection;
+import io.aitta.api.PermissionStage;
 import io.aitta.api.RequestContext;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.common.Exceptions;
@@ -18,8 +20,10 @@ import io.aitta.security.Principal;
 import io.aitta.security.Quotas;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.stream.javadsl.Source;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,6 +70,15 @@ final class GrpcAuthorizer {
             return access.caller(authorization);
         } catch (AccessDenied denied) {
             throw rejected("-", AuditLog.from(request), action, denied);
+        }
+    }
+
+    /** @throws ApiException if the caller's token has been revoked */
+    void requireKnown(Principal caller, String from, String action) {
+        try {
+            caller.requireKnown();
+        } catch (AccessDenied denied) {
+            throw rejected(caller.name(), from, action, denied);
         }
     }
 
@@ -137,18 +150,21 @@ final class GrpcAuthorizer {
             return caller != null && access != Authorizer.OPEN;
         }
 
-        /** @throws ApiException if the caller's token has been revoked */
-        void requireKnown() {
-            try {
-                authenticatedCaller().requireKnown();
-            } catch (AccessDenied denied) {
-                throw rejected(name(), from, permission.name(), denied);
+        /** Makes the connection count as authenticated for as long as the caller's token is valid. */
+        void authenticate(ClientConnection connection) {
+            if (caller != null) {
+                connection.authenticate(caller.name(), caller::isKnown);
             }
         }
 
-        /** @throws ApiException if the caller lacks the permission for this request */
-        void require(Message request) {
-            require(permission, request);
+        /** Fails a stream when the caller loses the permission for its request. */
+        <T> Source<T, NotUsed> whilePermitted(Source<T, NotUsed> stream, Message request) {
+            return isRevocable() ? stream.via(new PermissionStage<T>(() -> require(permission, request))) : stream;
+        }
+
+        /** @throws ApiException if the caller's token has been revoked */
+        void requireKnown() {
+            GrpcAuthorizer.this.requireKnown(authenticatedCaller(), from, permission.name());
         }
 
         /**

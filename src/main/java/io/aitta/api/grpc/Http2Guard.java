@@ -285,6 +285,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
         private void openAfterPreface() {
             if (state == State.AWAITING_PREFACE && validator.hasPreface()) {
                 state = State.OPEN;
+                streams.connection().handshakeDone();
                 emit(toClient, heldBack.concat(HEADER_LIMIT));
             }
         }

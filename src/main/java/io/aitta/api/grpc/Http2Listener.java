@@ -1,10 +1,10 @@
 package io.aitta.api.grpc;
 
 import com.typesafe.config.ConfigFactory;
+import io.aitta.api.ClientConnection;
 import io.aitta.api.LogLimiter;
 import io.aitta.api.MemoryBudget;
 import io.aitta.api.TlsLayer;
-import io.aitta.common.HostPort;
 import io.aitta.config.GrpcSettings;
 import io.aitta.internals.Http2Engine;
 import io.aitta.internals.HttpConnections;
@@ -26,7 +26,10 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.scaladsl.settings.ServerSettings;
 import org.apache.pekko.japi.Pair;
+import org.apache.pekko.stream.KillSwitches;
 import org.apache.pekko.stream.Materializer;
+import org.apache.pekko.stream.SharedKillSwitch;
+import org.apache.pekko.stream.StreamTcpException;
 import org.apache.pekko.stream.SystemMaterializer;
 import org.apache.pekko.stream.javadsl.BidiFlow;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -97,8 +100,7 @@ final class Http2Listener {
         var idleTimeout = Optional.of(settings.idleTimeout());
         return Tcp.get(system)
                 .bind(host, settings.port(), http.getBacklog(), http.getSocketOptions(), false, idleTimeout)
-                .filter(limit::admit)
-                .to(Sink.foreach(this::serve))
+                .to(Sink.foreach(this::accept))
                 .run(materializer);
     }
 
@@ -117,21 +119,30 @@ final class Http2Listener {
                 .thenApply(closed -> Done.getInstance());
     }
 
+    private void accept(IncomingConnection incoming) {
+        var killSwitch = KillSwitches.shared("grpc-connection");
+        // The engine treats StreamTcpException as a lost connection, and logs any other exception as a bug.
+        Runnable abort = () -> killSwitch.abort(new StreamTcpException("the connection was evicted"));
+        int bytes = CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0);
+        ClientConnection.open(limit.gate(), budget, incoming.remoteAddress(), bytes, abort)
+                .ifPresentOrElse(admitted -> serve(incoming, admitted, killSwitch), () -> limit.reject(incoming));
+    }
+
     @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
-    private void serve(IncomingConnection connection) {
-        InetSocketAddress client = connection.remoteAddress();
-        String name =
-                "the gRPC connection from " + HostPort.of(client.getAddress().getHostAddress(), client.getPort());
-        var account = budget.open(name, CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0));
-        var streams = new Http2Streams(account);
+    private void serve(IncomingConnection incoming, ClientConnection connection, SharedKillSwitch killSwitch) {
+        InetSocketAddress client = incoming.remoteAddress();
+        String name = ClientConnection.nameOf(limit.gate(), client);
+        var streams = new Http2Streams(connection);
         Flow<ByteString, ByteString, HttpConnections.Handle> server = engine.serve(
                         (id, request) -> streams.handle(id, request, handler))
                 .join(BidiFlow.fromGraph(new Http2Guard(streams, reason -> logError(name, reason))));
         if (tlsLayer.isPresent()) {
             server = server.join(tlsLayer.get());
         }
-        Flow<ByteString, ByteString, CompletionStage<Done>> socket =
-                connection.flow().watchTermination(Keep.right());
+        Flow<ByteString, ByteString, CompletionStage<Done>> socket = Flow.of(ByteString.class)
+                .via(killSwitch.<ByteString>flow())
+                .via(incoming.flow())
+                .watchTermination(Keep.right());
         Pair<HttpConnections.Handle, CompletionStage<Done>> running = server.joinMat(
                         socket, Keep.<HttpConnections.Handle, CompletionStage<Done>>both())
                 .withAttributes(engine.attributes(client))
@@ -141,8 +152,7 @@ final class Http2Listener {
         connections.add(running.first());
         running.second().whenComplete((done, failure) -> {
             connections.remove(running.first());
-            account.close();
-            limit.release();
+            connection.close();
             sockets.remove(closed);
             closed.complete(null);
         });

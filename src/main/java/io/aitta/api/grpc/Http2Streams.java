@@ -9,6 +9,7 @@ import static io.aitta.api.grpc.Http2Frames.RST_STREAM;
 import static io.aitta.api.grpc.Http2Frames.readInt;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.api.ClientConnection;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import java.util.ArrayDeque;
@@ -36,13 +37,19 @@ final class Http2Streams {
     /** The placeholder response for a stream that was reset. The engine drops it, so no client sees it. */
     private static final HttpResponse DISCARDED = HttpResponse.create().withStatus(StatusCodes.INTERNAL_SERVER_ERROR);
 
+    private final ClientConnection connection;
     private final Account account;
     private final Map<Integer, Stream> open = new ConcurrentHashMap<>();
     /** The highest stream id that the client has opened. Accessed only by the {@link Http2Guard} stage. */
     private int lastId;
 
-    Http2Streams(Account account) {
-        this.account = account;
+    Http2Streams(ClientConnection connection) {
+        this.connection = connection;
+        this.account = connection.account();
+    }
+
+    ClientConnection connection() {
+        return connection;
     }
 
     Account account() {
@@ -142,6 +149,10 @@ final class Http2Streams {
 
         @GuardedBy("this")
         private long sentOfFirst;
+
+        ClientConnection connection() {
+            return connection;
+        }
 
         /** The account of the stream's connection. */
         Account account() {

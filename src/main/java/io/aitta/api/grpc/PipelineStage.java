@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The streaming session closes when the client has closed its side and has all responses, when a message is too
  * large or cannot be decoded, or when the node stops or the token is revoked, and the calls in progress have completed.
- * If it closes earlier or the client cancels it, calls in progress continue, and their responses are dropped.
+ * A revoked client that does not read their responses loses them.
+ * If the session closes earlier or the client cancels it, calls in progress continue, and their responses are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
     /**
@@ -189,9 +190,13 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             try {
                 rights.requireKnown();
             } catch (ApiException revoked) {
-                cancelTimer(key);
-                closeError = revoked;
-                proceed();
+                if (closeError != null && !ready.isEmpty()) {
+                    // The client does not read its responses, and would keep the session's permit for ever.
+                    end(revoked);
+                } else {
+                    closeError = revoked;
+                    proceed();
+                }
             }
         }
 

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.PermissionStage;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
@@ -12,6 +13,8 @@ import io.aitta.config.GrpcSettings;
 import io.aitta.internals.GrpcWriters;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.security.AuditLog;
+import io.aitta.security.Principal;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.Collection;
@@ -130,9 +133,7 @@ final class RpcRouter {
         AdmissionControl.Ticket ticket;
         try {
             rights = authorizer.authenticate(rpc.permission, request);
-            if (!rpc.permission.isOpen()) {
-                stream.account().authenticated();
-            }
+            rights.authenticate(stream.connection());
             rights.describeIn(context);
             call = Call.of(request, settings.get(), context).by(rights.name());
             if (rpc.method.isClientStreaming()) {
@@ -167,15 +168,19 @@ final class RpcRouter {
         }
     }
 
-    /** Passes a request to a service that Pekko gRPC implements, if the caller is authenticated. */
+    /** Passes a request to a service that Pekko gRPC implements, for as long as the caller's token is valid. */
     CompletionStage<HttpResponse> authenticateAndHandle(
             HttpRequest request, Http2Streams.Stream stream, Http2Listener.Handler handler) throws Exception {
+        String action = TextSanitizer.shortened(request.getUri().getPathString());
+        Principal caller;
         try {
-            authorizer.caller(request, TextSanitizer.shortened(request.getUri().getPathString()));
+            caller = authorizer.caller(request, action);
         } catch (ApiException rejection) {
             return reject(request, errorResponse(newContext(unknownOperation, request), rejection));
         }
-        return handler.handle(request, stream);
+        String from = AuditLog.from(request);
+        var whileKnown = new PermissionStage<ByteString>(() -> authorizer.requireKnown(caller, from, action));
+        return handler.handle((HttpRequest) request.transformEntityDataBytes(whileKnown), stream);
     }
 
     /**
@@ -328,9 +333,7 @@ final class RpcRouter {
             recorder.streamFailed(call.context(), error);
             return Source.failed(error);
         }
-        return responses
-                .map(Message.class::cast)
-                .via(new PermissionStage(rights, message))
+        return rights.whilePermitted(responses.map(Message.class::cast), message)
                 .mapError(toApiException(call.context()))
                 .watchTermination((unused, done) -> {
                     done.whenComplete((end, failure) -> {

@@ -2,6 +2,7 @@ package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
@@ -39,8 +40,14 @@ public interface HttpGuard {
      *
      * @param who the caller's name for the audit log, or {@link #UNKNOWN_CALLER} if the caller was not identified
      * @param rejection UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty if the request is allowed
+     * @param recheck returns the rejection that the same request would get now; must be cheap
      */
-    record Verdict(String who, Optional<ApiException> rejection) {
+    record Verdict(String who, Optional<ApiException> rejection, Supplier<Optional<ApiException>> recheck) {
+        /** A decision that never changes. */
+        public Verdict(String who, Optional<ApiException> rejection) {
+            this(who, rejection, () -> rejection);
+        }
+
         static Verdict admitted(String who) {
             return new Verdict(who, Optional.empty());
         }

@@ -1,18 +1,17 @@
 package io.aitta.api.http;
 
+import io.aitta.api.AbortableSocket;
+import io.aitta.api.ClientConnection;
 import io.aitta.api.MemoryBudget;
-import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.TlsLayer;
-import io.aitta.common.HostPort;
 import io.aitta.internals.Http1Engine;
 import io.aitta.internals.HttpConnections;
+import io.aitta.security.ConnectionGate;
 import io.aitta.security.Tls;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorSystem;
@@ -20,10 +19,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.scaladsl.settings.ServerSettings;
 import org.apache.pekko.stream.KillSwitches;
 import org.apache.pekko.stream.Materializer;
-import org.apache.pekko.stream.SharedKillSwitch;
 import org.apache.pekko.stream.StreamTcpException;
 import org.apache.pekko.stream.javadsl.BidiFlow;
-import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Tcp;
@@ -36,8 +33,8 @@ import scala.jdk.javaapi.DurationConverters;
  * Accepts the connections of the HTTP port, and assembles each one: TCP, TLS, {@link FramingStage}, Pekko's HTTP/1.1
  * engine, the handler.
  *
- * <p>A connection beyond the limit displaces the oldest one that has sent no authorized request, so unauthenticated
- * peers cannot lock out health checks. If all connections have sent one, further connections wait.
+ * <p>Authenticated connections may take only four fifths of the port, and the {@link ConnectionGate} evicts the others
+ * as needed. So neither users nor unauthenticated peers can lock out health checks.
  *
  * <p>Pekko HTTP's {@code bind} has no place for a stage between TLS and the engine, and cannot close a connection. So this
  * class assembles the connections itself, around {@link Http1Engine}.
@@ -49,19 +46,8 @@ final class HttpListener {
     /** Responds to requests. Thread-safe. */
     @FunctionalInterface
     interface Handler {
-        /** @param account the memory account of the request's connection */
-        CompletionStage<org.apache.pekko.http.javadsl.model.HttpResponse> handle(HttpRequest request, Account account)
-                throws Exception;
-    }
-
-    private record Connection(Account account, SharedKillSwitch socket) {
-        /**
-         * Aborts the connection. The engine treats StreamTcpException as a lost connection, and logs any other
-         * exception as a bug.
-         */
-        void reset() {
-            socket.abort(new StreamTcpException("the connection was evicted"));
-        }
+        CompletionStage<org.apache.pekko.http.javadsl.model.HttpResponse> handle(
+                HttpRequest request, ClientConnection connection) throws Exception;
     }
 
     private final ActorSystem system;
@@ -71,8 +57,7 @@ final class HttpListener {
     private final MemoryBudget budget;
     private final Handler handler;
     private final HttpConnections engines;
-    /** The open connections, the oldest first. */
-    private final Queue<Connection> connections = new ConcurrentLinkedQueue<>();
+    private final ConnectionGate gate;
 
     /** @param tls empty if connections are not encrypted */
     HttpListener(
@@ -88,6 +73,9 @@ final class HttpListener {
         this.handler = handler;
         tlsLayer = tls.map(with -> TlsLayer.of(with::serverEngine));
         engines = new HttpConnections(system, materializer.executionContext());
+        int max = settings.getMaxConnections();
+        gate = new ConnectionGate("HTTP", max, max * 4 / 5, ConnectionGate.HANDSHAKE_TIMEOUT);
+        gate.sweepOn(system);
     }
 
     CompletionStage<Tcp.ServerBinding> bind(String host, int port) {
@@ -107,43 +95,31 @@ final class HttpListener {
 
     /** Completes normally when the connection has closed, for whatever reason. */
     private CompletionStage<Done> serve(IncomingConnection incoming) {
-        if (connections.size() >= settings.getMaxConnections()) {
-            connections.stream()
-                    .filter(other -> !other.account().isAuthenticated())
-                    .findFirst()
-                    .ifPresent(Connection::reset);
-        }
+        var killSwitch = KillSwitches.shared("http-connection");
+        // The engine treats StreamTcpException as a lost connection, and logs any other exception as a bug.
+        Runnable abort = () -> killSwitch.abort(new StreamTcpException("the connection was evicted"));
         InetSocketAddress client = incoming.remoteAddress();
-        var account = budget.open(
-                "the HTTP connection from " + HostPort.of(client.getAddress().getHostAddress(), client.getPort()), 0);
+        var connection = ClientConnection.open(gate, budget, client, 0, abort).orElseThrow();
+        var account = connection.account();
         // Charge the overhead as a reservation, not as the account's fixed cost. Clients of other ports may have used
         // up the budget's share for fixed costs, and health checks must still be able to connect.
         account.reserve().add(CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0));
-        var connection = new Connection(account, KillSwitches.shared("http-connection"));
-        connections.add(connection);
-        account.evicted().thenRun(connection::reset);
+        account.evicted().thenRun(abort);
 
-        var server = Http1Engine.serve(
-                        system, settings, client, tlsLayer.isPresent(), request -> handler.handle(request, account))
+        var server = Http1Engine.serve(system, settings, client, tlsLayer.isPresent(), request -> {
+                    connection.handshakeDone();
+                    return handler.handle(request, connection);
+                })
                 .join(BidiFlow.fromGraph(new FramingStage(account)));
-        // A client may half-close the socket and still wait for the response, so the connection counts as closed only
-        // when both directions have ended.
-        var watched = Flow.of(ByteString.class)
-                .via(connection.socket().<ByteString>flow())
-                .watchTermination(
-                        (unused, done) -> done.toCompletableFuture().exceptionally(lost -> Done.getInstance()));
-        var socket = watched.via(incoming.flow())
-                .viaMat(watched, (output, input) -> output.thenCombine(input, (done, too) -> done));
         var running = tlsLayer.map(tls -> server.join(tls))
                 .orElse(server)
-                .joinMat(socket, Keep.both())
+                .joinMat(AbortableSocket.of(incoming, killSwitch), Keep.both())
                 .withAttributes(HttpConnections.delayedCancellation(settings))
                 .run(materializer);
         engines.add(running.first());
         return running.second().whenComplete((done, never) -> {
             engines.remove(running.first());
-            connections.remove(connection);
-            account.close();
+            connection.close();
         });
     }
 }

@@ -19,12 +19,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.model.headers.Connection;
 import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.http.javadsl.settings.ServerSettings;
 import org.apache.pekko.management.javadsl.PekkoManagement;
@@ -119,26 +121,27 @@ public final class HttpServer {
     private static HttpListener.Handler guarded(ActorSystem<?> system, Services services) {
         var api = AdminRoutes.ID.get(system).api();
         var routes = PekkoManagement.get(system).getRoutes().handler(system);
-        return (request, account) -> {
+        return (request, connection) -> {
             var wanted = wanted(request, api);
             var verdict = verdict(request, wanted, services.guard());
+            String from = AuditLog.from(request);
+            Consumer<ApiException> audit = why -> services.audit()
+                    .rejected(verdict.who(), from, action(wanted), why.reason().name(), why.message());
             if (verdict.rejection().isPresent()) {
-                ApiException why = verdict.rejection().get();
-                services.audit()
-                        .rejected(
-                                verdict.who(),
-                                AuditLog.from(request),
-                                action(wanted),
-                                why.reason().name(),
-                                why.message());
-                return api.reject(request, why).thenApply(ApiServer.Responded::response);
+                audit.accept(verdict.rejection().get());
+                return api.reject(request, verdict.rejection().get()).thenApply(ApiServer.Responded::response);
             }
-            if (wanted.need() != RequiredPermission.NOTHING) {
-                account.authenticated();
+            if (wanted.need() != RequiredPermission.NOTHING
+                    && !connection.authenticate(
+                            verdict.who(), () -> verdict.recheck().get().isEmpty())) {
+                return api.reject(request, tooManyConnections())
+                        .thenApply(rejected -> rejected.response().addHeader(Connection.create("close")));
             }
+            var bodies = new GuardedBodies(verdict, audit, connection);
             // Without an executor, a stage that comes from Scala continues in the JVM's common pool, which may be
             // blocked.
-            var reply = routes.apply(request.addAttribute(AdminRoutes.ACCOUNT, account)
+            var reply = routes.apply(bodies.guard(request)
+                            .addAttribute(AdminRoutes.ACCOUNT, connection.account())
                             .addAttribute(AdminRoutes.USER, verdict.who()))
                     .thenApplyAsync(HttpServer::responded, system.executionContext());
             return reply.thenApply(responded -> {
@@ -146,14 +149,21 @@ public final class HttpServer {
                     services.audit()
                             .requested(
                                     verdict.who(),
-                                    AuditLog.from(request),
+                                    from,
                                     action(wanted),
                                     responded.parsed().map(AuditLog::text).orElseGet(() -> firstLine(request)),
                                     responded.outcome());
                 }
-                return responded.response();
+                return bodies.guard(responded.response());
             });
         };
+    }
+
+    private static ApiException tooManyConnections() {
+        return ApiException.of(
+                ErrorReason.OVERLOADED,
+                "the HTTP port is full, and this user has its share of the connections; close unused connections, or"
+                        + " use the gRPC or Redis port");
     }
 
     private static ApiServer.Responded responded(HttpResponse response) {
@@ -181,7 +191,7 @@ public final class HttpServer {
         var verdict = guard.judge(request, wanted);
         return verdict.rejection().isPresent() || !SAME_ORIGIN_ONLY.contains(wanted.need())
                 ? verdict
-                : new Verdict(verdict.who(), fromAnotherSite(request));
+                : new Verdict(verdict.who(), fromAnotherSite(request), verdict.recheck());
     }
 
     private static RequestedAction wanted(HttpRequest request, ApiServer api) {

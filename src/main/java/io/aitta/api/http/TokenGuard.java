@@ -63,14 +63,20 @@ public final class TokenGuard implements HttpGuard {
                                 .isPresent()) {
             return Verdict.admitted(UNKNOWN_CALLER);
         }
-        String who = UNKNOWN_CALLER;
         try {
             Principal caller = access.caller(authorization(request));
-            who = caller.name();
-            require(caller, wanted);
-            return Verdict.admitted(who);
+            return new Verdict(caller.name(), rejection(caller, wanted), () -> rejection(caller, wanted));
         } catch (AccessDenied denied) {
-            return Verdict.rejected(who, ApiException.of(denied));
+            return Verdict.rejected(UNKNOWN_CALLER, ApiException.of(denied));
+        }
+    }
+
+    private static Optional<ApiException> rejection(Principal caller, RequestedAction wanted) {
+        try {
+            require(caller, wanted);
+            return Optional.empty();
+        } catch (AccessDenied denied) {
+            return Optional.of(ApiException.of(denied));
         }
     }
 

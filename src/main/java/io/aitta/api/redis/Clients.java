@@ -36,11 +36,6 @@ public final class Clients {
         return limit;
     }
 
-    /** Whether another client may connect. Only the event loop that accepts connections may call this. */
-    public boolean hasCapacity() {
-        return connected.size() < limit;
-    }
-
     public Client connect(String address, String localAddress, boolean isExternal, boolean isOnSentinelPort) {
         var client = new Client(lastId.incrementAndGet(), address, localAddress, isExternal, isOnSentinelPort);
         connected.put(client.id, client);

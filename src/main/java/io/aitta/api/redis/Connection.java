@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.ClientConnection;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PipelineWindow;
@@ -23,7 +24,6 @@ import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.apache.pekko.actor.Cancellable;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,6 +78,7 @@ public final class Connection {
     private final CommandDispatcher dispatch;
     private final Services services;
     private final Client client;
+    private final ClientConnection admitted;
     private final Account account;
     private final Reservation memory;
     private final Pipeline pipeline;
@@ -96,7 +97,9 @@ public final class Connection {
 
     private final Timer pollTimer = new Timer(PAUSE);
     private final Timer readAheadTimer = new Timer(READ_AHEAD_DELAY);
-    private @Nullable Cancellable authenticationTimer;
+
+    /** Whether {@link #admitted} counts as authenticated. */
+    private boolean isAuthenticated;
 
     // Both are null once the connection has stopped.
     private @Nullable RequestReader reader;
@@ -120,12 +123,13 @@ public final class Connection {
             CommandDispatcher dispatch,
             Services services,
             Client client,
-            Account account) {
+            ClientConnection admitted) {
         this.loop = loop;
         this.dispatch = dispatch;
         this.services = services;
         this.client = client;
-        this.account = account;
+        this.admitted = admitted;
+        account = admitted.account();
         memory = account.reserve();
         reader = new RequestReader(MAX_ARGUMENTS, services.limits().requestBytes());
         writer = new ReplyWriter(account.reserve(), services.statistics()::error);
@@ -138,7 +142,7 @@ public final class Connection {
      * Serves a client until its connection is closed.
      *
      * @param channel must not be registered with an event loop yet
-     * @param account the connection's memory account, which is closed with the connection
+     * @param admitted is closed with the connection
      */
     public static void serve(
             Channel channel,
@@ -146,8 +150,8 @@ public final class Connection {
             CommandDispatcher dispatch,
             Services services,
             Client client,
-            Account account) {
-        var connection = new Connection(channel, loop, dispatch, services, client, account);
+            ClientConnection admitted) {
+        var connection = new Connection(channel, loop, dispatch, services, client, admitted);
         loop.register(channel);
         connection.wake();
     }
@@ -209,15 +213,17 @@ public final class Connection {
         client.collected = account.reserve();
         client.open(account, this::wake);
         account.evicted().thenAccept(error -> later(() -> evicted(error)));
-        authenticationTimer = services.fragments()
-                .tasks()
-                .after(services.node().authenticationTimeout(), () -> later(this::closeUnlessAuthenticated));
     }
 
-    private void closeUnlessAuthenticated() {
-        if (client.caller == null) {
-            close();
+    /** Follows AUTH and RESET. A revoked token needs no check here, because {@link Permissions} disconnects its clients. */
+    private void updateAuthentication() {
+        var caller = client.caller;
+        if (caller != null && !isAuthenticated) {
+            admitted.authenticate(caller.name(), () -> true);
+        } else if (caller == null && isAuthenticated) {
+            admitted.logOut();
         }
+        isAuthenticated = caller != null;
     }
 
     private void evicted(ApiException error) {
@@ -250,14 +256,11 @@ public final class Connection {
             next = null;
             reader = null;
             writer = null;
-            if (authenticationTimer != null) {
-                authenticationTimer.cancel();
-            }
             pipeline.close();
             client.endTransaction();
             services.release(client);
         } finally {
-            account.close();
+            admitted.close();
             closeSocket.run();
             services.clients().gone(client);
         }
@@ -410,7 +413,10 @@ public final class Connection {
                     return PauseReason.SUSPENDED;
                 }
                 next = null;
+                // Without tokens, the first command authenticates the connection, and may be large.
+                updateAuthentication();
                 pipeline.begin(request);
+                updateAuthentication();
             }
         } catch (ProtocolException garbage) {
             pipeline.addReply(Reply.error("ERR " + garbage.getMessage()));

@@ -44,16 +44,23 @@ public final class Permissions {
     }
 
     /**
-     * Closes the connection if its token is no longer valid, as Redis does for a deleted user. Any thread may call
-     * this.
+     * Closes the connection if its token is no longer valid, as Redis does for a deleted user. Also closes it if its
+     * subscriptions or its MONITOR have lost a table, whose messages would otherwise stop silently. Any thread may call this.
      */
-    public void disconnectIfRevoked(Client client) {
+    public void disconnectIfRevoked(Client client, boolean isMonitor) {
         var caller = client.caller;
         if (caller == null || client.outbox.isDisconnected()) {
             return;
         }
         try {
             caller.requireKnown();
+            for (var removed : caller.takeRemovedGrants()) {
+                if (isMonitor && removed.role() == Role.ADMIN) {
+                    caller.require(Role.ADMIN, removed.tables());
+                } else if (client.subscriptionCount() > 0 && !client.isOnSentinelPort) {
+                    caller.require(Role.READ_ONLY, removed.tables());
+                }
+            }
         } catch (AccessDenied denied) {
             protection
                     .audit()

@@ -171,11 +171,6 @@ final class Pipeline {
         RequestContext context = dispatch.context(request);
         request.context = context;
         boolean isLarge = request.byteCount > SizeLimits.MESSAGE;
-        if (isLarge) {
-            // RequestReader rejects large requests from unauthenticated clients, so this client has authenticated.
-            // Record that before the request is charged.
-            account.authenticated();
-        }
         // A write is in memory twice: as arguments, and as an encoded operation. For a small request, the overhead per
         // argument covers the second copy.
         long bytes = (isLarge ? 2L : 1L) * request.byteCount
@@ -189,9 +184,6 @@ final class Pipeline {
         } catch (RuntimeException rejected) {
             plan = null;
             rejection = rejected;
-        }
-        if (client.caller != null) {
-            account.authenticated();
         }
         // The command itself may have changed the protocol version, which then applies to its reply.
         var run = new PendingCommand(context, client.protocol, bytes);

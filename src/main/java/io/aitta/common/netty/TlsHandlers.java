@@ -48,7 +48,10 @@ public final class TlsHandlers extends ChannelOutboundHandlerAdapter {
         channel.config().setAutoRead(false);
         handshakeThreads.execute(() -> {
             try {
-                step.run();
+                // In a flood, most queued steps belong to evicted connections, and would delay all other handshakes.
+                if (channel.isOpen()) {
+                    step.run();
+                }
             } finally {
                 channel.eventLoop().execute(this::stepDone);
             }

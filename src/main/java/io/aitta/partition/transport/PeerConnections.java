@@ -1,5 +1,7 @@
 package io.aitta.partition.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
@@ -9,17 +11,17 @@ import io.aitta.health.Heartbeat;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting;
+import io.aitta.security.ConnectionGate;
 import io.aitta.security.NodeTls;
 import io.aitta.topology.Topology;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
-import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -46,8 +48,8 @@ import org.slf4j.event.Level;
  * ({@link Topology#isFenced}) are dropped, and its node does not count as connected. A fenced node can still send
  * requests.
  *
- * <p>Memory is bounded by three connections for each known node, and {@value #MAX_UNAUTHENTICATED} that have not been
- * accepted yet.
+ * <p>Memory is bounded by three connections for each known node, and by the {@link ConnectionGate} for those
+ * that have not been accepted yet.
  *
  * <p>Thread-safe. {@link #send} never blocks.
  */
@@ -64,7 +66,7 @@ public final class PeerConnections implements AutoCloseable {
     private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private static final long WARN_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
-    private static final int MAX_UNAUTHENTICATED = 100;
+    private static final int CONNECTIONS_PER_NODE = 3;
 
     /**
      * @param host the host name by which other nodes reach this one
@@ -77,8 +79,8 @@ public final class PeerConnections implements AutoCloseable {
     private final Map<NodeId, OutboundConnection> outbound = new ConcurrentHashMap<>();
     private final SendQueues sendQueues = new SendQueues(HeapShare.SEND_QUEUES.bytes());
     private final Map<NodeId, Inbound> inbound = new ConcurrentHashMap<>();
-    /** Confined to the inbound event loop. */
-    private final Queue<PeerSocket> unauthenticated = new ArrayDeque<>();
+    /** Used only on the inbound event loop, where the gate may close sockets. */
+    private final ConnectionGate gate = ConnectionGate.forNodes("replication", CONNECTIONS_PER_NODE, this::knownNodes);
     /** For each node id, the process id of the cluster member whose address was dialed last. */
     @GuardedBy("this")
     private final Map<NodeId, Long> dialedMembers = new HashMap<>();
@@ -220,6 +222,7 @@ public final class PeerConnections implements AutoCloseable {
         review();
         // Forgets the nodes that have left the topology.
         sockets.inboundLoop.scheduleWithFixedDelay(this::review, 1, 1, TimeUnit.SECONDS);
+        sockets.inboundLoop.scheduleWithFixedDelay(gate::sweep, 1, 1, TimeUnit.SECONDS);
     }
 
     /** Sends a message to a node, if its address is known. */
@@ -324,21 +327,25 @@ public final class PeerConnections implements AutoCloseable {
 
     // ---- receiving ----------------------------------------------------------------------------------------------
 
+    /** A new node has no topology yet, but dials all members. */
+    private int knownNodes() {
+        return Math.max(identity.topology().get().nodes().size(), outbound.size());
+    }
+
     private void accept(PeerSocket socket) {
-        socket.passTo(new Accepted(socket), SILENCE_MILLIS);
-        unauthenticated.add(socket);
-        if (unauthenticated.size() > MAX_UNAUTHENTICATED) {
-            // Evict the oldest unauthenticated connection. A real node sends its greeting immediately.
-            unauthenticated.remove().close();
-        }
+        var from = (InetSocketAddress) requireNonNull(socket.acceptedFrom);
+        var pass = gate.enter(from.getAddress(), socket::close).orElseThrow();
+        socket.passTo(new Accepted(socket, pass), SILENCE_MILLIS);
     }
 
     /** Reads the greeting and its padding, and then passes the socket on or closes it. */
     private final class Accepted implements PeerSocket.Owner {
         private final PeerSocket socket;
+        private final ConnectionGate.Pass pass;
         private @Nullable PeerGreeting greeting;
 
-        Accepted(PeerSocket socket) {
+        Accepted(PeerSocket socket, ConnectionGate.Pass pass) {
+            this.pass = pass;
             this.socket = socket;
         }
 
@@ -354,7 +361,7 @@ public final class PeerConnections implements AutoCloseable {
             if (greeting == null) {
                 greeting = PeerGreeting.parseFrom(socket.takeBody());
             } else if (isAcceptable(greeting)) {
-                serve(greeting, socket);
+                serve(greeting, socket, pass);
             } else {
                 rejectionListener.accept(greeting);
                 socket.close();
@@ -363,25 +370,25 @@ public final class PeerConnections implements AutoCloseable {
 
         @Override
         public void closed(Throwable why) {
-            forget(socket, why);
+            pass.close();
+            logClosed(socket, why);
         }
     }
 
-    private void serve(PeerGreeting greeting, PeerSocket socket) throws ProtocolException {
+    private void serve(PeerGreeting greeting, PeerSocket socket, ConnectionGate.Pass pass) throws ProtocolException {
         requireCommonVersion(greeting);
         if (greeting.getChannel() == PeerGreeting.Channel.REPLICATION) {
-            socket.passTo(new Inbound(greeting, socket), SILENCE_MILLIS);
+            socket.passTo(new Inbound(greeting, socket, pass), SILENCE_MILLIS);
             socket.send(PeerFrames.MAGIC);
         } else if (data != null) {
-            unauthenticated.remove(socket);
+            pass.close();
             data.accept(greeting, socket);
         } else {
             socket.close();
         }
     }
 
-    private void forget(PeerSocket socket, Throwable why) {
-        unauthenticated.remove(socket);
+    private void logClosed(PeerSocket socket, Throwable why) {
         boolean isUsual =
                 why instanceof IOException && !(why instanceof ProtocolException || why instanceof SSLException);
         // Warnings are rate-limited, because anyone who can connect can trigger them.
@@ -451,12 +458,15 @@ public final class PeerConnections implements AutoCloseable {
         private final NodeId node;
         private final PeerGreeting greeting;
         private final PeerSocket socket;
+        /** Closed at the first heartbeat, which completes the handshake. */
+        private final ConnectionGate.Pass pass;
         /** The last heartbeat. It lists all nodes and nearly always equals the next one, which is then not decoded. */
         private @Nullable Heartbeat heartbeat;
 
         private byte[] heartbeatBytes = {};
 
-        Inbound(PeerGreeting greeting, PeerSocket socket) {
+        Inbound(PeerGreeting greeting, PeerSocket socket, ConnectionGate.Pass pass) {
+            this.pass = pass;
             this.node = new NodeId(greeting.getFromNode());
             this.greeting = greeting;
             this.socket = socket;
@@ -496,7 +506,7 @@ public final class PeerConnections implements AutoCloseable {
             // They close before the first heartbeat, and must not replace the current connection.
             var previous = inbound.put(node, this);
             if (previous != this) {
-                unauthenticated.remove(socket);
+                pass.close();
                 if (previous != null) {
                     previous.socket.close();
                 }
@@ -515,7 +525,8 @@ public final class PeerConnections implements AutoCloseable {
 
         @Override
         public void closed(Throwable why) {
-            forget(socket, why);
+            pass.close();
+            logClosed(socket, why);
             if (why instanceof SocketTimeoutException) {
                 loseUnlessReplaced();
             } else if (inbound.get(node) == this) {

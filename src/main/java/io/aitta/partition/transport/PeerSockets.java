@@ -6,6 +6,7 @@ import io.aitta.common.Exceptions;
 import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.netty.TlsHandlers;
 import io.aitta.proto.record.v1.PeerGreeting;
+import io.aitta.security.ConnectionGate;
 import io.aitta.security.NodeTls;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
@@ -72,7 +73,10 @@ final class PeerSockets {
         server = ServerSocketChannel.open();
         try {
             server.socket().setReuseAddress(true);
-            server.socket().bind(new InetSocketAddress(InetAddress.getByName(bindHost), port));
+            server.socket()
+                    .bind(
+                            new InetSocketAddress(InetAddress.getByName(bindHost), port),
+                            ConnectionGate.BACKLOG_FOR_NODES);
         } catch (IOException e) {
             server.close();
             throw e;
@@ -210,7 +214,7 @@ final class PeerSockets {
                 .setConnectTimeoutMillis(CONNECT_TIMEOUT_MILLIS)
                 .setAllocator(loop.allocator())
                 .setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(READS_PER_POLL));
-        // The handshake needs no timeout besides the one for silence.
+        // The handshake needs no timeout besides those of the gate and for silence.
         tls.ifPresent(own -> TlsHandlers.addTo(channel, engine.apply(own), handshakes, Duration.ZERO));
         var socket = new PeerSocket(channel);
         channel.pipeline().addLast(socket);

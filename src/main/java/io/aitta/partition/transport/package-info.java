@@ -31,7 +31,7 @@
  * <ul>
  *   <li>Which connection a message between nodes takes, and how many may wait: {@code DataConnections},
  *       {@code ChannelMemory}, {@code SendQueues}.
- *   <li>Which frames the cluster port accepts: {@code TcpFraming}, which replaces a class of Pekko.
+ *   <li>Which connections a port keeps: {@code ConnectionGate}. Which frames the cluster port accepts: {@code ClusterFrames}.
  *   <li>How far away another node is: {@code RoundTrips}.
  *   <li>The time by which keys expire: {@code NodeClock}, {@code Evaluator}.
  * </ul>

@@ -7,12 +7,12 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
 import io.aitta.config.GrpcSettings;
+import io.aitta.proto.v1.GetTimeRequest;
+import io.aitta.proto.v1.KvGrpc;
 import io.grpc.ManagedChannel;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
-import io.grpc.health.v1.HealthCheckRequest;
-import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
-import io.grpc.health.v1.HealthGrpc;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -28,12 +28,12 @@ class ConnectionLimitTest {
             var second = open.newChannel();
             var third = open.newChannel();
             try {
-                assertThat(ask(open.channel)).isEqualTo(ServingStatus.SERVING);
-                assertThat(ask(second)).isEqualTo(ServingStatus.SERVING);
+                ask(open.channel);
+                ask(second);
                 var rejected = catchThrowableOfType(StatusRuntimeException.class, () -> ask(third));
                 assertThat(rejected.getStatus().getCode()).isEqualTo(Code.UNAVAILABLE);
                 assertThat(rejected).hasMessageContaining("this node has reached its limit of 2 connections");
-                assertThat(ask(second)).isEqualTo(ServingStatus.SERVING);
+                ask(second);
                 second.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
                 Eventually.holds(() -> {
                     third.resetConnectBackoff();
@@ -46,10 +46,25 @@ class ConnectionLimitTest {
         }
     }
 
-    private static ServingStatus ask(ManagedChannel channel) {
-        return HealthGrpc.newBlockingStub(channel)
+    @Test
+    void connectionsWithoutARequestMakeWayForAClient() throws Exception {
+        var settings =
+                new GrpcSettings(0, 2, Duration.ofSeconds(5), Duration.ofSeconds(30), Duration.ofMinutes(2), 2 << 20);
+        try (var open = new OpenServer(settings, OpenServer.LIMITS);
+                var first = new RawHttp2(
+                        new Socket("127.0.0.1", open.server.address().getPort()));
+                var second = new RawHttp2(
+                        new Socket("127.0.0.1", open.server.address().getPort()))) {
+            first.start();
+            second.start();
+            assertThatCode(() -> ask(open.channel)).doesNotThrowAnyException();
+        }
+    }
+
+    /** Not a health check, which would not authenticate the connection. */
+    private static void ask(ManagedChannel channel) {
+        KvGrpc.newBlockingStub(channel)
                 .withDeadlineAfter(10, TimeUnit.SECONDS)
-                .check(HealthCheckRequest.getDefaultInstance())
-                .getStatus();
+                .getTime(GetTimeRequest.getDefaultInstance());
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.api.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -13,8 +14,11 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import com.google.rpc.ErrorInfo;
+import io.aitta.Await;
+import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
+import io.aitta.config.GrpcSettings;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
@@ -34,9 +38,14 @@ import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.Status.Code;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.health.v1.HealthProto;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -346,11 +355,69 @@ class GrpcAuthorizerTest {
             watch.call.sendMessage(new byte[0]);
             watch.call.halfClose();
             assertThat(watch.messages.poll(20, TimeUnit.SECONDS)).isNotNull();
+            var reflection =
+                    new Client(server, "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", passing);
+            // A request for the list of services.
+            reflection.call.sendMessage(new byte[] {0x3a, 0});
+            assertThat(reflection.messages.poll(20, TimeUnit.SECONDS)).isNotNull();
 
             mine.replace(tokens(line("other", Tokens.create(), "admin")));
+            assertThat(reflection.status().isOk()).isFalse();
             assertThat(watch.status().getCode()).isEqualTo(Code.UNAUTHENTICATED);
             assertThat(session.status().getCode()).isEqualTo(Code.UNAUTHENTICATED);
         }
+    }
+
+    @Test
+    void aRevokedUserKeepsNeitherAnUnreadSessionNorItsConnection() throws Exception {
+        String passing = Tokens.create();
+        var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));
+        var two = new GrpcSettings(0, 2, Duration.ofSeconds(5), Duration.ofSeconds(30), Duration.ofMinutes(2), 2 << 20);
+        try (var server = new OpenServer(
+                        two,
+                        OpenServer.LIMITS,
+                        new PortSecurity(mine, new AuditLog(), Optional.empty(), Quotas.none()));
+                var first = unreadSession(server, passing);
+                var second = unreadSession(server, passing)) {
+            Await.until("both sessions are open", () -> server.admission.pipelines() == 2);
+
+            mine.replace(tokens(line("ops", ADMIN, "admin")));
+
+            // After 30 s, the server would close the connections anyway, because the clients ignore its pings.
+            Await.until("both sessions have ended", Duration.ofSeconds(20), () -> server.admission.pipelines() == 0);
+            Eventually.holds(() -> {
+                server.channel.resetConnectBackoff();
+                assertThatCode(() -> HealthGrpc.newBlockingStub(server.channel)
+                                .check(HealthCheckRequest.getDefaultInstance()))
+                        .doesNotThrowAnyException();
+            });
+        }
+    }
+
+    /** Opens a session whose flow-control window is 0, and whose calls cause more errors than the engine buffers. */
+    private static RawHttp2 unreadSession(OpenServer server, String token) throws Exception {
+        var calls = PipelineRequest.newBuilder();
+        for (int i = 0; i < 4_000; i++) {
+            calls.addCalls(PipelineCall.getDefaultInstance());
+        }
+        byte[] message = calls.build().toByteArray();
+        byte[] prefix =
+                ByteBuffer.allocate(5).put((byte) 0).putInt(message.length).array();
+        var client =
+                new RawHttp2(new Socket("127.0.0.1", server.server.address().getPort()));
+        client.start(
+                RawHttp2.frame(RawHttp2.SETTINGS, 0, 0, RawHttp2.setting(4, 0)),
+                RawHttp2.frame(
+                        RawHttp2.HEADERS,
+                        RawHttp2.END_HEADERS,
+                        1,
+                        RawHttp2.field(":method", "POST"),
+                        RawHttp2.field(":scheme", "http"),
+                        RawHttp2.field(":path", "/aitta.v1.Kv/Pipeline"),
+                        RawHttp2.field("content-type", "application/grpc"),
+                        RawHttp2.field("authorization", "Bearer " + token)),
+                RawHttp2.frame(RawHttp2.DATA, 0, 1, prefix, message));
+        return client;
     }
 
     @Test

@@ -7,14 +7,24 @@ import static io.aitta.api.grpc.RawHttp2.frame;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
+import io.aitta.api.ClientConnection;
 import io.aitta.api.MemoryBudget;
+import io.aitta.security.ConnectionGate;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.Test;
 
 class Http2StreamsTest {
-    private final Http2Streams streams = new Http2Streams(new MemoryBudget(1 << 20).open("a client", 0));
+    private final Http2Streams streams = new Http2Streams(ClientConnection.open(
+                    new ConnectionGate("gRPC", 1, 1, ConnectionGate.HANDSHAKE_TIMEOUT),
+                    new MemoryBudget(1 << 20),
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
+                    0,
+                    () -> {})
+            .orElseThrow());
 
     @Test
     void theEngineDoesNotWaitForACallThatWasReset() throws Exception {

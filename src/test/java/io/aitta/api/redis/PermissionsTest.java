@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.commands.CommandTable;
@@ -270,11 +271,51 @@ class PermissionsTest {
         var protection = new PortSecurity(access, new AuditLog(), Optional.empty(), Quotas.none());
         try (var withShortTimeout =
                         new OpenRedisServer(FakeTopology.of(1, "default", 1), protection, 10, Duration.ofSeconds(2));
+                var loggedOut = withShortTimeout.client();
                 var silent = withShortTimeout.client();
                 var known = withShortTimeout.client()) {
             known.call("AUTH", READER);
+            loggedOut.call("AUTH", READER);
             assertThat(silent.isClosed()).isTrue();
+            assertThat(loggedOut.call("RESET")).isEqualTo("RESET");
+            assertThat(loggedOut.isClosed()).isTrue();
             assertThat(known.call("PING")).isEqualTo("PONG");
+        }
+    }
+
+    @Test
+    void unauthenticatedConnectionsMakeWayForAClient() throws Exception {
+        var protection = new PortSecurity(access, new AuditLog(), Optional.empty(), Quotas.none());
+        try (var small = new OpenRedisServer(FakeTopology.of(1, "default", 1), protection, 1);
+                var silent = small.client();
+                var known = small.client()) {
+            assertThat(known.call("AUTH", READER)).isEqualTo("OK");
+            assertThat(silent.isClosed()).isTrue();
+        }
+    }
+
+    @Test
+    void aSubscriberOrMonitorIsDisconnectedWhenItLosesATable() {
+        String ann = Tokens.create();
+        String bob = Tokens.create();
+        access.replaceUsers(List.of(
+                user("ann", ann, "admin").build(), user("bob", bob, "admin").build()));
+        try (var subscriber = open.client();
+                var monitor = open.client()) {
+            subscriber.call("AUTH", ann);
+            subscriber.call("SUBSCRIBE", "news");
+            monitor.call("AUTH", bob);
+            monitor.call("MONITOR");
+            client.call("AUTH", bob);
+            client.call("SUBSCRIBE", "news");
+
+            access.replaceUsers(List.of(
+                    user("ann", ann, "admin:orders").build(),
+                    user("bob", bob, "read-only").build()));
+
+            Await.until("two clients are disconnected", () -> open.server.connections() == 1);
+            assertThat(subscriber.isClosed()).isTrue();
+            assertThat(client.call("PING")).isEqualTo(List.of("pong", ""));
         }
     }
 

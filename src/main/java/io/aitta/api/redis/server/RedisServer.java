@@ -2,6 +2,7 @@ package io.aitta.api.redis.server;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.api.ClientConnection;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Tasks;
 import io.aitta.api.redis.Client;
@@ -32,6 +33,7 @@ import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.SentinelSettings;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.security.ConnectionGate;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Principal;
 import io.aitta.security.Tls;
@@ -59,8 +61,8 @@ public final class RedisServer {
     private static final int CONNECTION_BYTES = 12 << 10;
 
     private static final String FULL = "-ERR max number of clients reached\r\n";
-    /** How long a client above the limit may take for its TLS handshake, after which it gets {@link #FULL}. */
-    private static final Duration REJECTION_TIMEOUT = Duration.ofSeconds(10);
+    /** How many clients above the limit may be in their TLS handshakes, after which they get {@link #FULL}. */
+    private static final int MAX_REJECTED = 64;
     /** The longest wait for disconnected clients at shutdown. A connection takes long only if it runs a slow command. */
     private static final Duration DISCONNECT_TIMEOUT = Duration.ofSeconds(2);
 
@@ -104,6 +106,8 @@ public final class RedisServer {
             PortSecurity protection,
             NodeServices node) {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
+        var gate = new ConnectionGate("Redis", clients.limit(), clients.limit(), node.authenticationTimeout());
+        gate.sweepOn(system.classicSystem());
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
         var feeds = new FeedAccess(
@@ -144,7 +148,11 @@ public final class RedisServer {
                             Principal.RECHECK_INTERVAL,
                             Principal.RECHECK_INTERVAL,
                             () -> {
-                                clients.all().forEach(services.permissions()::disconnectIfRevoked);
+                                for (var client : clients.all()) {
+                                    services.permissions()
+                                            .disconnectIfRevoked(
+                                                    client, services.monitors().contains(client));
+                                }
                                 Waiter.recheckPermissions(services);
                             },
                             system.executionContext());
@@ -152,9 +160,13 @@ public final class RedisServer {
         var commands = new CommandTable(settings.estimateDbsize());
         var dispatch = new CommandDispatcher(commands.all(), services, new RequestRecorder(node.metrics()));
         var sockets = new Sockets(system);
-        var forData = new Listener(sockets, host, protection, dispatch, services, false, settings.learnerReads());
+        // Netty's timeout of the TLS handshake ends these connections, so this gate needs no sweep.
+        var rejected = new ConnectionGate("Redis", MAX_REJECTED, 0, ConnectionGate.HANDSHAKE_TIMEOUT);
+        var forData = new Listener(
+                sockets, gate, rejected, host, protection, dispatch, services, false, settings.learnerReads());
         var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel().all(), sentinelServices, dispatch);
-        var forSentinel = new Listener(sockets, host, protection, sentinelDispatch, sentinelServices, true, false);
+        var forSentinel = new Listener(
+                sockets, gate, rejected, host, protection, sentinelDispatch, sentinelServices, true, false);
         boolean hasOneSide = settings.externalListener().isEmpty();
         var bindings = new ConcurrentHashMap<Port, InetSocketAddress>();
         return forData.bind(Port.REDIS, OptionalInt.of(settings.port()), hasOneSide, bindings)
@@ -168,11 +180,14 @@ public final class RedisServer {
     /**
      * What the internal and external port of one kind, Redis or Sentinel, share when they accept connections.
      *
+     * @param rejected limits the connections that {@code gate} has not admitted
      * @param learnerReads whether connections start as if after READONLY when this node is outside the cluster's voter
      *     zones
      */
     private record Listener(
             Sockets sockets,
+            ConnectionGate gate,
+            ConnectionGate rejected,
             String host,
             PortSecurity protection,
             CommandDispatcher dispatch,
@@ -193,44 +208,59 @@ public final class RedisServer {
         }
 
         private CompletionStage<InetSocketAddress> bind(int port, String setting, boolean isExternal) {
-            return sockets.listen(host, port, (channel, loop) -> {
-                        if (services.clients().hasCapacity()) {
-                            services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
-                            serve(channel, loop, isExternal);
-                        } else {
-                            services.statistics().add(Statistics.Total.REJECTED_CONNECTIONS, 1);
-                            addTls(channel, REJECTION_TIMEOUT);
-                            channel.pipeline().addLast(new RejectionHandler());
-                            loop.register(channel);
-                        }
-                    })
+            return sockets.listen(host, port, (channel, loop) -> accept(channel, loop, isExternal))
                     .exceptionally(failure -> {
                         throw BindFailures.explained(host, port, setting, failure);
                     });
         }
 
-        private void serve(SocketChannel channel, RoundEventLoop loop, boolean isExternal) {
-            addTls(channel, services.node().authenticationTimeout());
-            int connectionBytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
+        private void accept(SocketChannel channel, RoundEventLoop loop, boolean isExternal) {
+            protection
+                    .tls()
+                    .ifPresent(tls -> TlsHandlers.addTo(
+                            channel,
+                            tls.serverEngine(),
+                            services.fragments().tasks(),
+                            ConnectionGate.HANDSHAKE_TIMEOUT));
+            int bytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
+            var budget = services.node().admission().memory();
+            var aborted = new CompletableFuture<Void>();
+            ClientConnection.open(gate, budget, channel.remoteAddress(), bytes, () -> aborted.complete(null))
+                    .ifPresentOrElse(
+                            admitted -> {
+                                var client = serve(channel, loop, isExternal, admitted);
+                                aborted.thenRun(client.outbox::disconnect);
+                            },
+                            () -> reject(channel, loop));
+        }
+
+        private void reject(SocketChannel channel, RoundEventLoop loop) {
+            services.statistics().add(Statistics.Total.REJECTED_CONNECTIONS, 1);
+            var from = channel.remoteAddress().getAddress();
+            channel.pipeline().addLast(new RejectionHandler());
+            loop.register(channel);
+            if (protection.tls().isPresent()) {
+                var pass = rejected.enter(from, channel::close).orElseThrow();
+                channel.closeFuture().addListener(closed -> pass.close());
+            }
+        }
+
+        private Client serve(
+                SocketChannel channel, RoundEventLoop loop, boolean isExternal, ClientConnection admitted) {
+            services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
             var client = services.clients()
                     .connect(text(channel.remoteAddress()), text(channel.localAddress()), isExternal, isSentinel);
             services.permissions().authenticateImplicitly(client);
+            if (protection.isOpen()) {
+                // There is no AUTH to wait for, and the connections of a pool may be silent for long.
+                admitted.handshakeDone();
+            }
             String self = services.node().self().value();
             if (learnerReads && !services.routing().now().isInVoterZones(self, PartitionId.META.table())) {
                 client.setReadLevel(ReadLevel.EVENTUAL);
             }
-            var account = services.node()
-                    .admission()
-                    .memory()
-                    .open("the Redis connection from " + client.address, connectionBytes);
-            Connection.serve(channel, loop, dispatch, services, client, account);
-        }
-
-        private void addTls(SocketChannel channel, Duration handshakeTimeout) {
-            protection
-                    .tls()
-                    .ifPresent(tls -> TlsHandlers.addTo(
-                            channel, tls.serverEngine(), services.fragments().tasks(), handshakeTimeout));
+            Connection.serve(channel, loop, dispatch, services, client, admitted);
+            return client;
         }
     }
 

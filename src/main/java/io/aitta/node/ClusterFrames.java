@@ -1,4 +1,4 @@
-package org.apache.pekko.remote.artery.tcp;
+package io.aitta.node;
 
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
@@ -6,8 +6,6 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
-import org.apache.pekko.remote.artery.EnvelopeBuffer;
-import org.apache.pekko.remote.artery.RemotingFlightRecorder;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.FlowShape;
 import org.apache.pekko.stream.Inlet;
@@ -17,19 +15,15 @@ import org.apache.pekko.stream.stage.AbstractInOutHandler;
 import org.apache.pekko.stream.stage.GraphStage;
 import org.apache.pekko.stream.stage.GraphStageLogic;
 import org.apache.pekko.util.ByteString;
-import scala.collection.immutable.Set;
 
 /**
- * Splits a connection to the cluster port into Artery's frames, with limits. It replaces Pekko's internal class of the same
- * name by coming first on the class path. That class trusts the announced length of a frame: a negative one makes it loop,
- * and a huge one lets the sender fill the heap. Pekko 1.7.0 has neither a setting nor a hook for this. This class is
- * packaged in the jar with the classifier {@code pekko-patch}; {@link io.aitta.internals} says what to do at an upgrade.
- * {@code PortFuzzTest} fails if it is not in effect.
+ * Passes a connection to the cluster port on to Artery in complete frames, with limits. Artery trusts the announced length
+ * of a frame: a negative one makes it loop, and a huge one lets the sender fill the heap.
  *
  * <p>A connection starts with a magic number of four bytes, and one byte for the stream. Each frame has a little-endian length of four bytes.
  */
-public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeBuffer>> {
-    private static final int MAGIC_BYTES = 4;
+final class ClusterFrames extends GraphStage<FlowShape<ByteString, ByteString>> {
+    private static final int CONNECTION_HEADER_BYTES = 5;
     /** The fixed part of an envelope's header. */
     private static final int MIN_FRAME_BYTES = 28;
     /** Frames up to this size are exempt from the shared limit, so that heartbeats always pass. */
@@ -41,20 +35,17 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
     /** The buffers of incomplete frames of all connections. Static, because all nodes of a JVM share one heap. */
     private static final AtomicLong BUFFERED_BYTES = new AtomicLong();
 
-    private final Inlet<ByteString> in = Inlet.create("TcpFraming.in");
-    private final Outlet<EnvelopeBuffer> out = Outlet.create("TcpFraming.out");
-    private final FlowShape<ByteString, EnvelopeBuffer> shape = FlowShape.of(in, out);
-    private final Set<ByteString> acceptedMagics;
-    private final RemotingFlightRecorder recorder;
+    private final Inlet<ByteString> in = Inlet.create("ClusterFrames.in");
+    private final Outlet<ByteString> out = Outlet.create("ClusterFrames.out");
+    private final FlowShape<ByteString, ByteString> shape = FlowShape.of(in, out);
+    private final Runnable onFirstFrame;
 
-    /** Called by Pekko, which fixes the signature. */
-    public TcpFraming(Set<ByteString> acceptedMagics, RemotingFlightRecorder recorder) {
-        this.acceptedMagics = acceptedMagics;
-        this.recorder = recorder;
+    ClusterFrames(Runnable onFirstFrame) {
+        this.onFirstFrame = onFirstFrame;
     }
 
     @Override
-    public FlowShape<ByteString, EnvelopeBuffer> shape() {
+    public FlowShape<ByteString, ByteString> shape() {
         return shape;
     }
 
@@ -67,8 +58,9 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
         private long maxFrameBytes;
         /** Received, but not parsed yet. */
         private ByteString input = ByteString.emptyByteString();
-        /** -1 until the connection's header has been read. */
-        private int streamId = -1;
+
+        private boolean hasConnectionHeader;
+        private boolean hasFrame;
         /** The announced length of the current frame; 0 between frames. */
         private int length;
         /** Grows with the bytes that arrive, so that a length alone takes no memory. */
@@ -113,7 +105,9 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
 
         private void parse() {
             try {
-                if (readConnectionHeader() && readLength() && readFrame()) {
+                if (!hasConnectionHeader && input.size() >= CONNECTION_HEADER_BYTES) {
+                    push(out, takeConnectionHeader());
+                } else if (hasConnectionHeader && readLength() && readFrame()) {
                     push(out, takeFrame());
                 } else if (isClosed(in)) {
                     completeStage();
@@ -125,15 +119,12 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
             }
         }
 
-        private boolean readConnectionHeader() {
-            if (streamId < 0 && input.size() > MAGIC_BYTES) {
-                if (!acceptedMagics.contains(input.take(MAGIC_BYTES))) {
-                    throw new StreamTcpException("the peer does not speak the cluster's protocol");
-                }
-                streamId = Byte.toUnsignedInt(input.apply(MAGIC_BYTES));
-                input = input.drop(MAGIC_BYTES + 1);
-            }
-            return streamId >= 0;
+        /** Artery checks the magic number. */
+        private ByteString takeConnectionHeader() {
+            var header = input.take(CONNECTION_HEADER_BYTES);
+            input = input.drop(CONNECTION_HEADER_BYTES);
+            hasConnectionHeader = true;
+            return header;
         }
 
         private boolean readLength() {
@@ -168,15 +159,20 @@ public final class TcpFraming extends GraphStage<FlowShape<ByteString, EnvelopeB
             BUFFERED_BYTES.addAndGet(more);
         }
 
-        private EnvelopeBuffer takeFrame() {
-            var envelope = new EnvelopeBuffer(ByteBuffer.wrap(frame).order(ByteOrder.LITTLE_ENDIAN));
-            envelope.setStreamId(streamId);
-            recorder.tcpInboundReceived(length);
+        private ByteString takeFrame() {
+            if (!hasFrame) {
+                hasFrame = true;
+                onFirstFrame.run();
+            }
+            var prefix = ByteBuffer.allocate(Integer.BYTES)
+                    .order(ByteOrder.LITTLE_ENDIAN)
+                    .putInt(length);
+            var complete = ByteString.fromArrayUnsafe(prefix.array()).concat(ByteString.fromArrayUnsafe(frame));
             BUFFERED_BYTES.addAndGet(-frame.length);
             frame = new byte[0];
             filled = 0;
             length = 0;
-            return envelope;
+            return complete;
         }
     }
 }

@@ -1,7 +1,5 @@
-package io.aitta.api.grpc;
+package io.aitta.api;
 
-import com.google.protobuf.Message;
-import io.aitta.api.ApiException;
 import io.aitta.security.Principal;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.FlowShape;
@@ -13,23 +11,22 @@ import org.apache.pekko.stream.stage.GraphStageLogic;
 import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 
 /**
- * Fails a stream of responses when its caller loses the permission for its request. It checks before each response, and
+ * Fails a stream when its caller loses the permission for its request. It checks before each element, and
  * regularly in between, so that an idle watch ends too. It buffers nothing.
  */
-final class PermissionStage extends GraphStage<FlowShape<Message, Message>> {
-    private final Inlet<Message> in = Inlet.create("PermissionStage.in");
-    private final Outlet<Message> out = Outlet.create("PermissionStage.out");
-    private final FlowShape<Message, Message> shape = FlowShape.of(in, out);
-    private final GrpcAuthorizer.CallerPermissions rights;
-    private final Message request;
+public final class PermissionStage<T> extends GraphStage<FlowShape<T, T>> {
+    private final Inlet<T> in = Inlet.create("PermissionStage.in");
+    private final Outlet<T> out = Outlet.create("PermissionStage.out");
+    private final FlowShape<T, T> shape = FlowShape.of(in, out);
+    private final Runnable check;
 
-    PermissionStage(GrpcAuthorizer.CallerPermissions rights, Message request) {
-        this.rights = rights;
-        this.request = request;
+    /** @param check throws {@link ApiException} if the permission is gone */
+    public PermissionStage(Runnable check) {
+        this.check = check;
     }
 
     @Override
-    public FlowShape<Message, Message> shape() {
+    public FlowShape<T, T> shape() {
         return shape;
     }
 
@@ -58,9 +55,7 @@ final class PermissionStage extends GraphStage<FlowShape<Message, Message>> {
 
         @Override
         public void preStart() {
-            if (rights.isRevocable()) {
-                scheduleWithFixedDelay(this, Principal.RECHECK_INTERVAL, Principal.RECHECK_INTERVAL);
-            }
+            scheduleWithFixedDelay(this, Principal.RECHECK_INTERVAL, Principal.RECHECK_INTERVAL);
         }
 
         @Override
@@ -71,7 +66,7 @@ final class PermissionStage extends GraphStage<FlowShape<Message, Message>> {
         /** Checks the caller's permission again. If it is gone, fails the stream and returns false. */
         private boolean isStillPermitted() {
             try {
-                rights.require(request);
+                check.run();
                 return true;
             } catch (ApiException denied) {
                 failStage(denied);

@@ -1,8 +1,9 @@
-package io.aitta.security;
+package io.aitta.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import io.aitta.security.TestCa;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.Socket;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.BootstrapSetup;
@@ -213,6 +215,8 @@ class UnauthenticatedPeersTest {
                 ActorSystemSetup.create(
                         BootstrapSetup.create(config), SSLEngineProviderSetup.create(system -> ca.ofNode("n1"))));
         nodes.add(node);
+        var tls = Optional.of(ca.ofNode("n1")).filter(unused -> transport.equals("tls-tcp"));
+        ClusterPort.open(node, "127.0.0.1", node.address().getPort().orElseThrow(), tls, () -> 2);
         Cluster.get(node)
                 .manager()
                 .tell(new Join(Cluster.get(nodes.get(0)).selfMember().address()));

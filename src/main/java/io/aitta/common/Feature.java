@@ -49,7 +49,10 @@ public enum Feature {
      */
     REDIS_EDGE_CASES(5),
 
-    /** The orchestrator ends a load's pause of a table if the load's command has stopped. */
+    /** FT._SEAL names the topology epoch of its split, so that the seal ends if that split never begins. */
+    SPLIT_SEAL_EPOCHS(6),
+
+    /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
     SUPERVISED_LOADS(6);
 
     private final int version;

@@ -169,6 +169,8 @@ public final class Evaluator {
     private LogTail tail;
     private Optional<String> growthRejection = Optional.empty();
 
+    private LongPredicate isFirstSplitWithdrawn = epoch -> false;
+
     /**
      * Loads the partition's write sessions from the store. The caller must {@link #close} the evaluator.
      *
@@ -257,6 +259,7 @@ public final class Evaluator {
         var keys = WriteView.ofEntry(
                 rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
         keys.respect(locks.locked());
+        keys.withdrawFirstSplits(isFirstSplitWithdrawn);
         var runner = new OperationRunner(
                 keys, settings.deferral(), tail.nextPosition(), growthRejection.isPresent(), load::sealLevel);
         return new EntryBuilder(tail, capacity, keys, claim, runner, waiters);
@@ -319,6 +322,11 @@ public final class Evaluator {
     /** Makes the following entries ignore some seals: see {@link Seals#levelOf}. */
     public void withdrawSeals(LongPredicate isWithdrawn) {
         load.withdrawSeals(isWithdrawn);
+    }
+
+    /** See {@link io.aitta.kv.space.KeySpace#isFirstSplitWithdrawn}. */
+    public void withdrawFirstSplits(LongPredicate isWithdrawn) {
+        isFirstSplitWithdrawn = isWithdrawn;
     }
 
     /**

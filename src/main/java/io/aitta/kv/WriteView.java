@@ -43,6 +43,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -90,6 +91,8 @@ final class WriteView extends KeySpace {
 
     /** The drafts of the current operation. Null unless that operation logs only its {@link NetEffect}. */
     private @Nullable Drafts drafts;
+
+    private LongPredicate isFirstSplitWithdrawn = epoch -> false;
 
     private WriteView(
             MeteredRows rows,
@@ -505,6 +508,15 @@ final class WriteView extends KeySpace {
     }
 
     // ---- importing from a Redis server -------------------------------------------------------------------------
+
+    void withdrawFirstSplits(LongPredicate isWithdrawn) {
+        isFirstSplitWithdrawn = isWithdrawn;
+    }
+
+    @Override
+    public boolean isFirstSplitWithdrawn(long splitEpoch) {
+        return isFirstSplitWithdrawn.test(splitEpoch);
+    }
 
     @Override
     public Optional<Following> following() {

@@ -287,6 +287,11 @@ public final class TopologyPlacements implements Placements {
     }
 
     @Override
+    public boolean isFirstSplitWithdrawn(PartitionId partition, long splitEpoch) {
+        return topology.get().isFirstSplitWithdrawn(partition, splitEpoch);
+    }
+
+    @Override
     public boolean beginsWithLoad(PartitionId partition) {
         return !partition.isCoordinator()
                 && onDisk.get()

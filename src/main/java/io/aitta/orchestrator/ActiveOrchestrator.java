@@ -12,6 +12,7 @@ import io.aitta.orchestrator.Orchestrator.Phase;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
+import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.EpochPacing;
 import io.aitta.topology.Rejection;
@@ -20,6 +21,7 @@ import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.reconciler.LoadSupervisor;
 import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.RejoinRules;
 import io.aitta.topology.rules.TopologyState;
@@ -46,6 +48,7 @@ final class ActiveOrchestrator extends Phase {
     private Topology topology;
     private final ChangeWriter writer;
     private final ReconcilerLoop reconciler;
+    private final LoadSupervisor loads;
     private final RecentRequests recent;
     private final ReplicaRemovalBarrier removalBarrier;
     private final AutoCloseable subscription;
@@ -62,6 +65,8 @@ final class ActiveOrchestrator extends Phase {
 
     // The commands that the reconciler wants to write; null if there are none.
     private @Nullable List<TopologyCommand> reconciled;
+    // The commands for overdue loads, as of the last tick.
+    private List<TopologyCommand> overdue = List.of();
     // The change that is being written; null if there is none.
     private @Nullable Work work;
 
@@ -79,6 +84,8 @@ final class ActiveOrchestrator extends Phase {
 
         record Reconcile(List<TopologyCommand> commands) implements Work {}
 
+        record Supervise(List<TopologyCommand> commands) implements Work {}
+
         record Admin(Waiting waiting) implements Work {}
     }
 
@@ -88,6 +95,7 @@ final class ActiveOrchestrator extends Phase {
         topology = loaded;
         this.recent = recent;
         writer = new ChangeWriter(shared);
+        loads = new LoadSupervisor(shared.settings.loads());
         removalBarrier = new ReplicaRemovalBarrier(shared);
         shared.outlet.accept(topology);
         reconciler = new ReconcilerLoop(shared, topology, commands -> reconciled = commands);
@@ -148,6 +156,7 @@ final class ActiveOrchestrator extends Phase {
     @Override
     Behavior<OrchestratorMessage> onTick() {
         long now = System.nanoTime();
+        overdue = loads.tick(topology, shared.health.up(), now);
         if (work instanceof Work.Admin admin && !hasResponded && admin.waiting().isLate(now)) {
             hasResponded = true;
             var rejected = writer.abort();
@@ -203,6 +212,12 @@ final class ActiveOrchestrator extends Phase {
     }
 
     private void onChange(Change change) {
+        if (change.command() instanceof LoadCommand command && command.hasHeartbeat()) {
+            // A heartbeat must not wait in the queue, or a slow change would make a live command look dead.
+            loads.onHeartbeat(topology, command);
+            change.request().replyTo().tell(new OrchestratorReply.Done(topology.epoch().value()));
+            return;
+        }
         boolean isInProgress = work instanceof Work.Admin admin
                 && !hasResponded
                 && admin.waiting().requestId().equals(change.request().requestId());
@@ -247,13 +262,18 @@ final class ActiveOrchestrator extends Phase {
     }
 
     /**
-     * Removes and returns the most urgent work: registrations, then reports of primaries, then the reconciler's
-     * commands, then admin commands. Null if there is no work.
+     * Removes and returns the most urgent work: registrations, then overdue loads, then reports of primaries, then the
+     * reconciler's commands, then admin commands. Null if there is no work.
      */
     private @Nullable Work takeWork() {
         if (!registrations.isEmpty()) {
             NodeId first = registrations.keySet().iterator().next();
             return new Work.Register(registrations.remove(first));
+        }
+        if (!overdue.isEmpty()) {
+            var commands = overdue;
+            overdue = List.of();
+            return new Work.Supervise(commands);
         }
         if (windowPassed) {
             var all = List.copyOf(reports.values());
@@ -309,7 +329,7 @@ final class ActiveOrchestrator extends Phase {
             } else if (begun instanceof Work.Reconcile) {
                 reconciler.written(false);
             } else {
-                Invariant.checkKind(begun, begun instanceof Work.Register || begun instanceof Work.Report);
+                Invariant.checkKind(begun, begun instanceof Work.Register || begun instanceof Work.Report || begun instanceof Work.Supervise);
             }
             // Registrations and reports of primaries need no response: the nodes repeat them.
             return;
@@ -324,10 +344,17 @@ final class ActiveOrchestrator extends Phase {
 
     private Decision decide(Work begun) {
         if (begun instanceof Work.Reconcile reconcile) {
-            return TopologyState.decideAll(topology, reconcile.commands(), (command, rejection) -> log().info(
-                            "Skipped {}: {}", command, rejection.message()));
+            return decideAll(reconcile.commands());
+        }
+        if (begun instanceof Work.Supervise supervise) {
+            return decideAll(supervise.commands());
         }
         return TopologyState.decide(topology, command(begun));
+    }
+
+    private Decision decideAll(List<TopologyCommand> commands) {
+        return TopologyState.decideAll(
+                topology, commands, (command, rejection) -> log().info("Skipped {}: {}", command, rejection.message()));
     }
 
     private TopologyCommand command(Work begun) {
@@ -404,7 +431,7 @@ final class ActiveOrchestrator extends Phase {
         } else if (done instanceof Work.Admin admin) {
             respond(admin.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
         } else {
-            Invariant.checkKind(done, done instanceof Work.Report);
+            Invariant.checkKind(done, done instanceof Work.Report || done instanceof Work.Supervise);
         }
     }
 
@@ -414,7 +441,7 @@ final class ActiveOrchestrator extends Phase {
         } else if (rejected instanceof Work.Admin admin) {
             reject(admin.waiting(), OrchestratorReply.Rejected.of(rejection));
         } else {
-            Invariant.checkKind(rejected, rejected instanceof Work.Report || rejected instanceof Work.Reconcile);
+            Invariant.checkKind(rejected, rejected instanceof Work.Report || rejected instanceof Work.Reconcile || rejected instanceof Work.Supervise);
         }
     }
 

@@ -7,6 +7,7 @@ import io.aitta.health.ClusterHealth;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.ClusterMembers;
 import io.aitta.health.HealthMonitor;
+import io.aitta.topology.LoadInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.DowningRule;
 import java.time.Duration;
@@ -149,7 +150,9 @@ public final class Downing extends AbstractBehavior<Object> {
                 .anyMatch(member -> !lost.contains(member) && !member.status().equals(MemberStatus.up()));
         boolean isOrchestratorLost =
                 lost.stream().anyMatch(member -> health.oldest().equals(Optional.of(ClusterMembers.nodeOf(member))));
-        return isMembershipChanging || isOrchestratorLost && isOrchestratorAwaited.getAsBoolean();
+        // Only an orchestrator can end a load's pause of a table.
+        boolean isTablePaused = topology.get().loads().stream().anyMatch(LoadInfo::pausesTable);
+        return isMembershipChanging || isOrchestratorLost && (isTablePaused || isOrchestratorAwaited.getAsBoolean());
     }
 
     private DowningRule.Liveness signOf(Member member) {

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import com.typesafe.config.Config;
 import io.aitta.config.ConfigException;
 import io.aitta.config.ConfigSection;
+import io.aitta.topology.reconciler.LoadSupervisor;
 import io.aitta.topology.reconciler.Reconciler;
 import io.aitta.topology.reconciler.SplitPolicy;
 import io.aitta.topology.rules.TopologyState;
@@ -30,6 +31,7 @@ public record OrchestratorSettings(
         Duration reportWindow,
         Duration writeTimeout,
         Duration retryAfter,
+        LoadSupervisor.Timeouts loads,
         Reconciler.Settings reconciler) {
     /** How often a node repeats its registration until the orchestrator responds. */
     private static final Duration HELLO_INTERVAL = Duration.ofSeconds(1);
@@ -74,6 +76,9 @@ public record OrchestratorSettings(
                 orchestrator.duration("report-window", Duration.ZERO, Duration.ofMinutes(1)),
                 META_TIMEOUT,
                 META_RETRY_DELAY,
+                LoadSupervisor.Timeouts.withMergeTimeout(orchestrator
+                        .duration("merge-timeout", Duration.ofSeconds(5), Duration.ofMinutes(10))
+                        .toNanos()),
                 new Reconciler.Settings(
                         orchestrator.integer("max-concurrent-moves", 1, 1_000),
                         orchestrator.integer("max-moves-per-node", 1, 1_000),

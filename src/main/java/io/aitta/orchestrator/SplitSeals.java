@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -25,7 +26,8 @@ import java.util.concurrent.TimeUnit;
 /**
  * Keeps a table with a search index from splitting. A split cannot be canceled once the topology has it, and the
  * topology does not know the indexes. So a table's first split begins only after its partition has logged FT._SEAL,
- * which fails if there is an index, and makes every later FT.CREATE fail. Thread-safe.
+ * which fails if there is an index, and makes every later FT.CREATE fail. If the next topology epoch does not have the
+ * split after all, the seal ends by itself. Thread-safe.
  */
 record SplitSeals(PartitionAccess partitions) {
 
@@ -52,9 +54,14 @@ record SplitSeals(PartitionAccess partitions) {
     }
 
     private CompletableFuture<Boolean> seal(PartitionId partition, Topology topology) {
+        var command = RedisCommand.newBuilder().addArguments(ByteString.copyFromUtf8("ft._seal"));
+        if (Feature.SPLIT_SEAL_EPOCHS.isEnabledAt(topology.clusterVersion())) {
+            command.addArguments(
+                    ByteString.copyFromUtf8(Long.toString(topology.epoch().next().value())));
+        }
         var request = RedisRequest.newBuilder()
                 .setTable(TableSettings.newBuilder().setClusterVersion(topology.clusterVersion()))
-                .addCommands(RedisCommand.newBuilder().addArguments(ByteString.copyFromUtf8("ft._seal")));
+                .addCommands(command);
         byte[] operation = Operations.encode(Operation.newBuilder().setRedis(request), null);
         return partitions
                 .write(partition, operation, Acknowledgement.QUORUM, System.nanoTime() + TIMEOUT_NANOS)

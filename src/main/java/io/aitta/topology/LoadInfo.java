@@ -63,6 +63,16 @@ public final class LoadInfo extends RecordView<LoadRecord> {
         return message().getMode() == LoadMode.LOAD_MODE_MERGE;
     }
 
+    /** Identifies the rows. The loads of one restore have the same source. */
+    public String source() {
+        return table.message().getLoadSource();
+    }
+
+    /** Whether the table may be sealed for this load. */
+    public boolean pausesTable() {
+        return isMerge() || switchEpoch() != 0;
+    }
+
     public boolean keepsOptions() {
         return record.getKeepsOptions();
     }
@@ -108,5 +118,12 @@ public final class LoadInfo extends RecordView<LoadRecord> {
         return "table '" + name() + "' has an unfinished " + message().getDescription()
                 + ". If that command is no longer running, resume it, or remove its data with 'aitta table cancel-load "
                 + name() + "'";
+    }
+
+    /** The error for a request of a load that no longer exists, and has not switched. */
+    public static String wasCancelled(String table) {
+        return "the load of table '" + table + "' was cancelled, and has not changed the table. The cluster cancels a"
+                + " load if its command was silent for too long, or if one of its nodes was lost; the orchestrator's log"
+                + " has the reason. Start the command again";
     }
 }

@@ -332,6 +332,16 @@ public final class Topology {
                 && load(id.table()).filter(load -> load.hasSeal(sealEpoch)).isEmpty();
     }
 
+    /**
+     * Whether the first split of a table, which was planned for this topology epoch, has not begun. It then never will, because a
+     * planned split is valid for one epoch only.
+     */
+    public boolean isFirstSplitWithdrawn(PartitionId id, long splitEpoch) {
+        return epoch.value() >= splitEpoch
+                && partition(id).isPresent()
+                && partitionsOf(id.table()).size() == 1;
+    }
+
     /** Empty if there is no such table, or it has no partition of that number. */
     public Optional<PartitionInfo> partition(String table, int number) {
         if (number == PartitionId.COORDINATOR) {

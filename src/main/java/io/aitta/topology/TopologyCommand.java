@@ -98,6 +98,20 @@ public sealed interface TopologyCommand {
      */
     record AbortMove(long id) implements TopologyCommand {}
 
+    /**
+     * Aborts a load's attempt to switch, which withdraws the attempt's seals. Ignored if that attempt has ended.
+     *
+     * @param reason a phrase for the topology's history
+     */
+    record AbortSwitch(String table, long switchEpoch, String reason) implements TopologyCommand {}
+
+    /**
+     * Cancels the load of this generation. Ignored if that load has ended.
+     *
+     * @param reason a phrase for the topology's history
+     */
+    record CancelLoad(long generation, String reason) implements TopologyCommand {}
+
     /** Reports that learners have become voters. Other replicas in the report are ignored. */
     record ReportPromoted(List<Preference> promoted) implements TopologyCommand {}
 

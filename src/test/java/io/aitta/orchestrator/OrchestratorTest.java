@@ -33,6 +33,7 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.reconciler.LoadSupervisor;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.Reconciler;
 import io.aitta.topology.reconciler.ReplicaCommand;
@@ -899,6 +900,7 @@ class OrchestratorTest {
                 Duration.ofMillis(50),
                 Duration.ofSeconds(3),
                 Duration.ofMillis(50),
+                LoadSupervisor.Timeouts.withMergeTimeout(Duration.ofSeconds(45).toNanos()),
                 new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true, SplitSettings.MANUAL));
         // The other parts are for the registrar.
         var node = new Orchestrator.Node(null, null, view, health, meta, agents, null, null, null);

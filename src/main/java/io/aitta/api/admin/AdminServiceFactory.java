@@ -13,6 +13,7 @@ import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.RegionFailover;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.load.LoadHeartbeats;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.FailOverRequest;
@@ -107,6 +108,12 @@ public record AdminServiceFactory(
                 (command, deadlineNanos) -> orchestrator.thenCompose(there -> there.submit(command, deadlineNanos)));
         var live = new LiveStateCollector(agents, health);
         var pacer = new LoadPacer(settings);
-        return call -> new LoadService(commands, view, live, partitions, limits, pacer, call);
+        var heartbeats = new LoadHeartbeats(
+                view::current,
+                heartbeat -> orchestrator.thenAccept(
+                        there -> there.submit(heartbeat, System.nanoTime() + LoadService.HEARTBEAT_TIMEOUT_NANOS)),
+                System::nanoTime,
+                LoadService.HEARTBEAT_INTERVAL_NANOS);
+        return call -> new LoadService(commands, view, live, partitions, limits, pacer, heartbeats, call);
     }
 }

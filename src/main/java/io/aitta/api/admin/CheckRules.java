@@ -393,7 +393,8 @@ final class CheckRules {
                     CHECK_KIND_NODE,
                     vitals.getNode(),
                     "is fenced: it has restarted, and cannot rule out a failover. Its /ready names the nodes that it"
-                            + " waits for; see docs/operating/second-site.md");
+                            + " waits for: start them. Only if there was no failover, restart this node once with -D"
+                            + " aitta.node.wait-for-other-regions=off; see docs/operating/second-site.md");
         }
     }
 
@@ -645,24 +646,47 @@ final class CheckRules {
                     isCoordinator(partition)
                             ? "has lost all its replicas. It holds no keys, so it can be replaced: aitta partition recover "
                                     + partition.getTable() + " coordinator --unsafe"
-                            : "has lost all its replicas. Restore the table from a backup with --overwrite (docs/operating/recovery.md)");
+                            : "has lost all its replicas. Restore the table: aitta restore LOCATION --table "
+                                    + partition.getTable() + " --overwrite (docs/operating/recovery.md)");
         } else if (isCoordinator(partition)) {
             about(
                     CHECK_VERDICT_CRITICAL,
                     partition,
-                    "has no primary: requests that cross partitions fail, and locked keys stay locked");
+                    "has no primary: requests that cross partitions fail, and locked keys stay locked" + recoveryAdvice(partition));
         } else if (partition.hasParent() && partition.getTerm() == 0) {
             // A partition that is being split off has no primary until the store has flushed, which can take longer
             // than the pause before the second check. If its nodes are down, its parent has a critical finding.
             about(CHECK_VERDICT_DEGRADED, partition, "has not started yet: its requests wait for the split");
         } else if (isMeta(partition)) {
-            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: the topology cannot be changed");
+            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: the topology cannot be changed" + recoveryAdvice(partition));
         } else {
-            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: it takes no writes and no strong reads");
+            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: it takes no writes and no strong reads" + recoveryAdvice(partition));
         }
     }
 
-    /** The cluster cannot tell whether the command of a load is still running, so every load is reported. */
+    /** Only a person can tell whether absent nodes will return. Empty if a majority responds, and so can elect a primary. */
+    private String recoveryAdvice(Partition partition) {
+        List<String> voters = partition.getReplicasList().stream()
+                .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
+                .map(Replica::getNode)
+                .toList();
+        List<String> absent = voters.stream()
+                .filter(node -> cluster.reports().node(new NodeId(node)).isEmpty())
+                .toList();
+        if (2 * absent.size() < voters.size()) {
+            return "";
+        }
+        return ". Start " + String.join(", ", absent) + ". Only if these nodes are lost for good: "
+                + (isMeta(partition)
+                        ? "aitta serve --force-new-cluster (docs/operating/recovery.md)"
+                        : "aitta partition recover " + partition.getTable() + " "
+                                + (isCoordinator(partition)
+                                        ? PartitionId.COORDINATOR_LABEL
+                                        : Integer.toString(partition.getPartition()))
+                                + " --unsafe");
+    }
+
+    /** Only the orchestrator knows whether the command of a load is still running, so every load is reported. */
     private void load(LoadInfo load) {
         String pause = load.switchEpoch() != 0 ? "reads and writes" : load.isMerge() ? "writes" : "";
         add(

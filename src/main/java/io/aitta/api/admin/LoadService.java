@@ -12,6 +12,7 @@ import io.aitta.config.LimitSettings;
 import io.aitta.kv.rows.RowRun;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.load.LoadFailure;
+import io.aitta.partition.load.LoadHeartbeats;
 import io.aitta.partition.load.TableLoads;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.record.v1.LoadCommand;
@@ -36,7 +37,9 @@ import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** The gRPC service for loads: see {@link TableLoads}. Each call has its own instance. Methods throw {@link ApiException}. */
 record LoadService(
@@ -46,8 +49,13 @@ record LoadService(
         PartitionAccess partitions,
         LimitSettings limits,
         LoadPacer pacer,
+        LoadHeartbeats heartbeats,
         Call call)
         implements Loads {
+    static final long HEARTBEAT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** How long a heartbeat is repeated while no orchestrator responds. */
+    static final long HEARTBEAT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     @Override
     public CompletionStage<TableLoad> beginLoad(BeginLoadRequest request) {
@@ -127,21 +135,29 @@ record LoadService(
         // The run is compressed, and has about the target size before that, unless it is the last one.
         int sentBytes = request.getRun().size();
         int bytes = request.getIsLast() || sentBytes == 0 ? sentBytes : Math.max(sentBytes, RowRun.TARGET_BYTES);
-        return pacer.pace(
+        return write(
+                request.getTable(),
+                request.getGeneration(),
                 bytes,
-                call.deadlineNanos(),
-                () -> unlessDiskIsFull(
-                        request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos()))));
+                () -> serve(loads -> loads.append(request, call.deadlineNanos())));
     }
 
     @Override
     public CompletionStage<LoadProgress> copyRuns(LoadRequest request) {
         var sizes = pacer.isLimited() ? new TableLoads.Sizes(RowRun.TARGET_BYTES, 1) : TableLoads.Sizes.DEFAULT;
-        return pacer.pace(
+        return write(
+                request.getTable(),
+                request.getGeneration(),
                 RowRun.TARGET_BYTES,
-                call.deadlineNanos(),
-                () -> unlessDiskIsFull(
-                        request.getTable(), serve(sizes, loads -> loads.copy(request, call.deadlineNanos()))));
+                () -> serve(sizes, loads -> loads.copy(request, call.deadlineNanos())));
+    }
+
+    private CompletionStage<LoadProgress> write(
+            String table, long generation, int bytes, Supplier<CompletionStage<LoadProgress>> runs) {
+        return heartbeats.around(
+                table,
+                generation,
+                () -> pacer.pace(bytes, call.deadlineNanos(), () -> unlessDiskIsFull(table, runs.get())));
     }
 
     /** A replica whose disk has run out fails, and cannot say why. The caller must cancel the load instead of retrying. */
@@ -172,7 +188,7 @@ record LoadService(
 
     @Override
     public CompletionStage<DigestRowsResponse> digestRows(DigestRowsRequest request) {
-        return serve(loads -> loads.digest(request, call.deadlineNanos()));
+        return heartbeats.around(request.getTable(), request.getGeneration(), () -> serve(loads -> loads.digest(request, call.deadlineNanos())));
     }
 
     @Override
@@ -186,10 +202,13 @@ record LoadService(
                 .setMaxNameBytes(limits.nameBytes())
                 .setMaxRequestBytes(limits.requestBytes())
                 .build();
-        return serve(loads -> loads.finish(request, settings, call.deadlineNanos())
-                .thenApply(switched -> ChangeResponse.newBuilder()
-                        .setEpoch(view.current().epoch().value())
-                        .build()));
+        return heartbeats
+                .around(
+                        request.getTable(),
+                        request.getGeneration(),
+                        () -> serve(loads -> loads.finish(request, settings, call.deadlineNanos())
+                                .thenApply(switched -> view.current().epoch().value())))
+                .thenApply(epoch -> ChangeResponse.newBuilder().setEpoch(epoch).build());
     }
 
     @Override

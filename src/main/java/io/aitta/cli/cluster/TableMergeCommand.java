@@ -31,8 +31,8 @@ import picocli.CommandLine.Option;
             "The cluster copies the table, verifies the copy, and then switches to it. Meanwhile the table serves reads, and "
                     + "rejects writes. It keeps its name, options, keys and versions, and then splits only on command. "
                     + "Each replica's node needs free space for the whole table.",
-            "Ctrl-C or a failure cancels the merge. If the command is killed, writes stay paused: repeat the command to "
-                    + "resume the merge, or run 'aitta table cancel-load'."
+            "Ctrl-C or a failure cancels the merge. If the command is killed, the cluster cancels the merge after "
+                    + "45 seconds. Until then, repeating the command resumes the merge."
         },
         footerHeading = """
             JSON: {"partitions","rows","bytes","millis"}

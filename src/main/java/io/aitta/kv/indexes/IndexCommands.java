@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.indexes.DocumentDeletion.Position;
@@ -66,7 +67,7 @@ public final class IndexCommands {
         add(registry, "ft.aliasdel", 2, SHRINK, IndexCommands::deleteAlias);
         add(registry, "ft._list", 1, READ, IndexCommands::list);
         add(registry, "ft._definitions", 1, READ, IndexCommands::definitions);
-        add(registry, "ft._seal", 1, ADMIN, IndexCommands::seal);
+        add(registry, "ft._seal", -1, ADMIN, IndexCommands::seal);
     }
 
     private static void add(
@@ -88,8 +89,7 @@ public final class IndexCommands {
         var name = name(call, 1);
         var arguments = checked(call.from(2));
         return keys -> {
-            if (!keys.slots().equals(SlotRange.ALL)
-                    || IndexRows.get(keys.rows(), IndexRows.SEAL).isPresent()) {
+            if (!keys.slots().equals(SlotRange.ALL) || isSealed(keys)) {
                 throw new RedisException(ONE_PARTITION);
             } else if (resolve(keys, name).isPresent()) {
                 throw new RedisException("Index already exists");
@@ -312,18 +312,45 @@ public final class IndexCommands {
     }
 
     /**
-     * Aitta's own FT._SEAL, which precedes a table's first split. The reply is the number of indexes. If it is 0, the
+     * Aitta's own FT._SEAL [epoch], which precedes a table's first split. The reply is the number of indexes. If it is 0, the
      * partition rejects FT.CREATE from now on. So the order of the log decides a race between an index and a split.
+     *
+     * <p>The split may never begin, for example because it is cancelled. So the seal ends if the topology reaches the epoch of the
+     * split, and still has one partition. A seal without an epoch, from before cluster version 6, never ends.
      */
     private static Action seal(Invocation call) {
+        if (call.size() > 2) {
+            throw RedisException.syntax();
+        } else if (call.size() == 2) {
+            RedisException.requireEnabled(Feature.SPLIT_SEAL_EPOCHS, call.table().getClusterVersion(), "epoch");
+        }
+        var splitEpoch = call.size() == 2 ? Optional.of(call.integer(1)) : Optional.<Long>empty();
         return keys -> {
             int[] indexes = {0};
             IndexRows.forEach(keys.rows(), Kind.INDEX, (name, row) -> indexes[0]++);
             if (indexes[0] == 0) {
-                write(keys, IndexRows.SEAL, StoredIndex.newBuilder());
+                var seal = StoredIndex.newBuilder();
+                // The late seal of a former orchestrator must not shorten that of the present one.
+                long stored = IndexRows.get(keys.rows(), IndexRows.SEAL)
+                        .flatMap(IndexCommands::splitEpochOf)
+                        .orElse(0L);
+                splitEpoch.ifPresent(
+                        epoch -> seal.addArguments(ByteString.copyFromUtf8(Long.toString(Math.max(epoch, stored)))));
+                write(keys, IndexRows.SEAL, seal);
             }
             return Replies.integer(indexes[0]);
         };
+    }
+
+    private static boolean isSealed(KeySpace keys) {
+        return IndexRows.get(keys.rows(), IndexRows.SEAL)
+                .filter(seal ->
+                        splitEpochOf(seal).filter(keys::isFirstSplitWithdrawn).isEmpty())
+                .isPresent();
+    }
+
+    private static Optional<Long> splitEpochOf(StoredIndex seal) {
+        return seal.getArgumentsList().stream().findFirst().map(epoch -> Long.parseLong(epoch.toStringUtf8()));
     }
 
     /** The name of the index that has this name or alias. */

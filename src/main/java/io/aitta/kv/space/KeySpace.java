@@ -342,6 +342,11 @@ public abstract class KeySpace {
         throw new IllegalStateException("a read has tried to change a search index");
     }
 
+    /** Whether the primary knows that the table's first split, planned for this topology epoch, will never begin. */
+    public boolean isFirstSplitWithdrawn(long splitEpoch) {
+        return false;
+    }
+
     // ---- importing from a Redis server: see LiveImportState ----------------------------------------------------
 
     /**

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * One attempt to replace a table with its next generation. The table rejects requests from its seals until the switch, so the
  * attempt first checks that all partitions respond, and withdraws its seals if it fails. It runs to its end even if its
- * command is killed. If this node dies, the next attempt, a resumed command or a cancellation withdraws the seals.
+ * command is killed. If this node dies, the next attempt or the orchestrator ({@code LoadSupervisor}) withdraws the seals.
  */
 record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSettings settings, long deadlineNanos) {
     /** How long the seals may wait for a partition, or for the release of its locks. */

@@ -73,10 +73,9 @@ public record TableLoads(
                 .filter(load -> load.generation() == generation)
                 .orElseThrow(() -> new LoadFailure(
                         ErrorReason.LOAD_CONFLICT,
-                        "the load of table '" + table
-                                + (hasSwitched(topology, table, generation)
-                                        ? "' was completed by another command"
-                                        : "' was cancelled")));
+                        hasSwitched(topology, table, generation)
+                                ? "the load of table '" + table + "' was completed by another command"
+                                : LoadInfo.wasCancelled(table)));
     }
 
     static boolean hasSwitched(Topology topology, String table, long generation) {

@@ -18,6 +18,8 @@
  *       generation ({@code Routing.isPausedBySwitch}). The seal also ends the blocked commands, which the Redis port then repeats.
  *   <li><b>Only the switch destroys anything</b>, and it is one change of the topology ({@code LoadRules}). A cancellation is another,
  *       and needs no entry: a node ignores the seals that its topology has withdrawn.
+ *   <li><b>No pause depends on the command.</b> The orchestrator aborts a switch that takes too long, and cancels a load whose
+ *       command is silent ({@code LoadSupervisor}, {@code LoadHeartbeats}).
  * </ul>
  *
  * <p>All state is in the topology and in the logs, so any node can continue a load for any command.

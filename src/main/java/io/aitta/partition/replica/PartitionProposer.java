@@ -279,6 +279,7 @@ class PartitionProposer implements Proposer {
             ReplicaStore store = local.store();
             evaluator = new Evaluator(store.rows(), store.applyState(), context.settingsFor(status));
             evaluator.withdrawSeals(local.generation.isSealWithdrawn());
+            evaluator.withdrawFirstSplits(local.generation.isFirstSplitWithdrawn());
         }
         term = status.term();
         return evaluator;

@@ -38,8 +38,8 @@ public final class DowningRule {
 
     /**
      * @param millis how long the member has been unreachable
-     * @param isBlocking whether the member blocks others: another member cannot join or leave, or an admin command
-     *     cannot run, until it is removed
+     * @param isBlocking whether the member blocks others: another member cannot join or leave, an admin command
+     *     cannot run, or a load's pause cannot end, until it is removed
      * @return the reason to log; empty if the member stays
      */
     public static Optional<String> reasonToRemove(
@@ -48,7 +48,7 @@ public final class DowningRule {
             return Optional.of("its process has exited");
         }
         if (isBlocking && millis >= (sign == Liveness.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
-            return Optional.of("it is unreachable, and an admin command or a joining or leaving node waits for it");
+            return Optional.of("it is unreachable, and an admin command, a load, or a joining or leaving node waits for it");
         }
         return millis >= removeAfterMillis
                 ? Optional.of("it has been unreachable for " + removeAfterMillis / 1_000 + " s")

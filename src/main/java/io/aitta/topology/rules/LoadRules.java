@@ -10,7 +10,9 @@ import io.aitta.topology.LoadInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.TopologyCommand.AbortSwitch;
 import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.TopologyCommand.CancelLoad;
 import java.util.Optional;
 
 /**
@@ -24,7 +26,7 @@ import java.util.Optional;
  *
  * <p>Invariant: a table has at most one load, which is newer than the table. Invariant: a switch is committed only by the attempt
  * whose seals are still in force. An attempt has the number of the topology epoch in which it began, and so do its seals.
- * Repeating a command changes nothing.
+ * Repeating a command changes nothing. {@code LoadSupervisor} aborts and cancels what a dead command has left.
  */
 final class LoadRules {
     private static final int MAX_DESCRIPTION_LENGTH = 200;
@@ -57,10 +59,14 @@ final class LoadRules {
         return switch (command.getKindCase()) {
             case CANCEL -> topology.toBuilder().cancelLoads(load::equals, "an administrator has asked for it");
             case BEGIN_SWITCH -> beginSwitch(topology, load);
-            case ABORT_SWITCH -> abortSwitch(topology, load, command.getAbortSwitch());
+            case ABORT_SWITCH -> abortSwitch(topology, new AbortSwitch(load.name(), command.getAbortSwitch(), "an attempt has failed"));
             case COMMIT_SWITCH -> commitSwitch(topology, load, command.getCommitSwitch(), now);
-            case BEGIN, KIND_NOT_SET -> topology.toBuilder();
+            case BEGIN, HEARTBEAT, KIND_NOT_SET -> topology.toBuilder();
         };
+    }
+
+    static TopologyBuilder cancel(Topology topology, CancelLoad cancel) {
+        return topology.toBuilder().cancelLoads(load -> load.generation() == cancel.generation(), cancel.reason());
     }
 
     private static TopologyBuilder afterTheEnd(Topology topology, LoadCommand command) {
@@ -69,8 +75,9 @@ final class LoadRules {
                 .isPresent();
         conflictIf(
                 command.hasCancel() == hasSwitched,
-                "the load of table '" + command.getTable()
-                        + (hasSwitched ? "' is complete, and cannot be cancelled" : "' was cancelled"));
+                hasSwitched
+                        ? "the load of table '" + command.getTable() + "' is complete, and cannot be cancelled"
+                        : LoadInfo.wasCancelled(command.getTable()));
         return topology.toBuilder();
     }
 
@@ -92,10 +99,10 @@ final class LoadRules {
                 topology, begin.getDefinition().toBuilder().setName(name).build(), now);
         var resumed = topology.load(name)
                 .filter(load -> load.message().getMode() == begin.getMode()
-                        && load.table().message().getLoadSource().equals(begin.getSource()));
+                        && load.source().equals(begin.getSource()));
         if (resumed.isPresent()) {
             // The command verifies the rows again, and the table must not stay sealed meanwhile.
-            return abortSwitch(topology, resumed.get(), resumed.get().switchEpoch());
+            return abortSwitch(topology, new AbortSwitch(name, resumed.get().switchEpoch(), "the load was resumed"));
         }
         requireNone(topology, name);
         Optional<TableInfo> old = begin.getMode() == LoadMode.LOAD_MODE_MERGE
@@ -192,12 +199,13 @@ final class LoadRules {
                 .describe("table '%s' is being sealed for the switch to its next generation", load.name());
     }
 
-    private static TopologyBuilder abortSwitch(Topology topology, LoadInfo load, long attempt) {
-        return attempt == 0 || attempt != load.switchEpoch()
-                ? topology.toBuilder()
-                : topology.toBuilder()
-                        .put(load.withSwitchEpoch(0))
-                        .describe("the switch of table '%s' was aborted", load.name());
+    static TopologyBuilder abortSwitch(Topology topology, AbortSwitch abort) {
+        var next = topology.toBuilder();
+        topology.load(abort.table())
+                .filter(load -> load.switchEpoch() != 0 && load.switchEpoch() == abort.switchEpoch())
+                .ifPresent(load -> next.put(load.withSwitchEpoch(0))
+                        .describe("the switch of table '%s' was aborted: %s", load.name(), abort.reason()));
+        return next;
     }
 
     private static TopologyBuilder commitSwitch(Topology topology, LoadInfo load, long attempt, ByAdmin now) {

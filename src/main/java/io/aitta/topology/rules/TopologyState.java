@@ -40,6 +40,8 @@ public final class TopologyState {
         rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
         rule(TopologyCommand.BeginSplits.class, SplitRules::begin);
         rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));
+        rule(TopologyCommand.AbortSwitch.class, LoadRules::abortSwitch);
+        rule(TopologyCommand.CancelLoad.class, LoadRules::cancel);
         rule(TopologyCommand.ReportPromoted.class, MoveRules::promoted);
         rule(TopologyCommand.EndMoves.class, MoveRules::end);
         rule(TopologyCommand.ReportBalanced.class, TableRules::balanced);

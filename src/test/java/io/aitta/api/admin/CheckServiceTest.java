@@ -410,6 +410,22 @@ class CheckServiceTest {
     }
 
     @Test
+    void aPartitionWithoutAMajorityNamesTheCommandThatRecoversIt() {
+        var topology = view.current();
+        view = TestViews.of(topology.toBuilder()
+                .update(
+                        topology.partitionsOf("users").get(1).id(),
+                        partition -> partition.without(new NodeId("n001")))
+                .preview());
+        nodes.with("n002", NodeState.DOWN);
+
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .extracting(CheckFinding::getMessage)
+                .contains("users/1 has no primary: it takes no writes and no strong reads. Start n002. Only if these nodes"
+                        + " are lost for good: aitta partition recover users 1 --unsafe");
+    }
+
+    @Test
     void anUnreachableNodeIsReportedOnce() {
         nodes.with("n002", NodeState.DOWN);
         var check = check(ONE_LOOK_MILLIS);
@@ -710,7 +726,8 @@ class CheckServiceTest {
                 CheckVerdict.CHECK_VERDICT_CRITICAL,
                 CheckKind.CHECK_KIND_NODE,
                 "node n003 is fenced: it has restarted, and cannot rule out a failover. Its /ready names the nodes that it"
-                        + " waits for; see docs/operating/second-site.md");
+                        + " waits for: start them. Only if there was no failover, restart this node once with -D"
+                        + " aitta.node.wait-for-other-regions=off; see docs/operating/second-site.md");
     }
 
     @Test

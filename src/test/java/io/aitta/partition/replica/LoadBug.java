@@ -10,6 +10,8 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.storage.rocksdb.ReplicaStore;
+import java.util.HashMap;
+import java.util.function.LongSupplier;
 
 /** Bugs that {@link ShellLoads} can have on purpose, and the wrappers that plant them. */
 enum LoadBug {
@@ -34,7 +36,17 @@ enum LoadBug {
     STALE_NODE_IGNORES_SEAL("after its switch", LoadMode.LOAD_MODE_OVERWRITE),
     /** A late commit is accepted although its seals were withdrawn. */
     ABORTED_SWITCH_IS_COMMITTED("after its switch", LoadMode.LOAD_MODE_OVERWRITE),
-    CANCELLATION_KEEPS_SEAL("each client succeeds", LoadMode.LOAD_MODE_MERGE);
+    CANCELLATION_KEEPS_SEAL("each client succeeds", LoadMode.LOAD_MODE_MERGE),
+    /** A primary acknowledges the seal of a merge, but enforces it only some milliseconds later. */
+    WRITE_PASSES_SEAL_OF_MERGE("acknowledged after the seal", LoadMode.LOAD_MODE_MERGE),
+    WRITE_PASSES_SEAL_OF_SWITCH("acknowledged after the seal", LoadMode.LOAD_MODE_OVERWRITE),
+
+    // The orchestrator ends the pauses of dead commands, and only those.
+    SWITCH_HAS_NO_OWNER("the pause ends", LoadMode.LOAD_MODE_OVERWRITE),
+    MERGE_HAS_NO_OWNER("the pause ends", LoadMode.LOAD_MODE_MERGE),
+    HEARTBEATS_ARE_LOST("a live command", LoadMode.LOAD_MODE_MERGE);
+
+    private static final long LATE_SEAL_NANOS = 20_000_000;
 
     /** A regular expression for a part of the failure that the bug must cause. */
     final String symptom;
@@ -47,11 +59,17 @@ enum LoadBug {
         this.shownBy = shownBy;
     }
 
-    Placements placementsOf(ShellNode node) {
+    /** The other bugs in the seal must be found by their effects on the data, which tests the other checks of the model. */
+    boolean checksWritesAfterSeal() {
+        return this == NONE || this == WRITE_PASSES_SEAL_OF_MERGE || this == WRITE_PASSES_SEAL_OF_SWITCH;
+    }
+
+    Placements placementsOf(ShellNode node, LongSupplier nanos) {
         var real = node.placements();
         if (this == HALF_LOADED_REPLICA_SERVES) {
             return replace(Placements.class, real, "beginsWithLoad", any -> false);
         }
+        var firstSeenNanos = new HashMap<Long, Long>();
         return replace(Placements.class, real, "isSealWithdrawn", arguments -> {
             var partition = (PartitionId) arguments[0];
             long epoch = (long) arguments[1];
@@ -62,6 +80,10 @@ enum LoadBug {
                     isWithdrawn || real.isHidden(new PartitionId(partition.table(), epoch, 0));
                 case STALE_NODE_IGNORES_SEAL ->
                     isWithdrawn || node.topology().epoch().value() < epoch;
+                case WRITE_PASSES_SEAL_OF_MERGE, WRITE_PASSES_SEAL_OF_SWITCH ->
+                    isWithdrawn
+                            || nanos.getAsLong() - firstSeenNanos.computeIfAbsent(epoch, first -> nanos.getAsLong())
+                                    < LATE_SEAL_NANOS;
                 default -> isWithdrawn;
             };
         });

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
+import io.aitta.partition.replica.ShellLoadCrashes.Crash;
 import io.aitta.partition.replica.ShellLoads.Situation;
 import io.aitta.sim.MemoryDirectory;
 import io.aitta.topology.rules.AdminRequests;
@@ -15,6 +16,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
@@ -61,7 +63,7 @@ class LoadSimulationTest {
     /** The first seeds are known to be enough. The others follow if a change of the code has shifted the schedule. */
     @Test
     void reachesEverySituation() {
-        var seeds = LongStream.concat(LongStream.of(24, 27, 34, 16), LongStream.range(100, 100 + MAX_TO_FIND))
+        var seeds = LongStream.concat(LongStream.of(113, 100, 101, 102, 104, 27, 24), LongStream.range(100, 100 + MAX_TO_FIND))
                 .iterator();
         var missing = EnumSet.allOf(Situation.class);
         while (!missing.isEmpty() && seeds.hasNext()) {
@@ -71,6 +73,12 @@ class LoadSimulationTest {
             System.out.printf("Not reached after seed %d: %s%n", seed, missing);
         }
         assertThat(missing).isEmpty();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aTableServesAgainWithoutAnOperatorAfterACrashAtAnyStep(Crash crash) {
+        run(1, world -> new ShellLoadCrashes(world, LoadBug.NONE, crash).run());
     }
 
     @ParameterizedTest
@@ -92,27 +100,42 @@ class LoadSimulationTest {
 
     private static long seedThatFinds(LoadBug planted) {
         return switch (planted) {
-            case SEAL_MISSES_A_PARTITION, VERSIONS_START_AGAIN, HALF_LOADED_REPLICA_SERVES -> 2;
-            case EMPTINESS_IS_CHECKED_UNSEALED -> 3;
-            case MERGE_COPIES_UNSEALED -> 4;
+            case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, TIME_STARTS_AGAIN, STALE_NODE_IGNORES_SEAL -> 2;
+            case EMPTINESS_IS_CHECKED_UNSEALED, WRITE_PASSES_SEAL_OF_SWITCH -> 3;
+            case MERGE_COPIES_UNSEALED, HALF_LOADED_REPLICA_SERVES -> 4;
             case SESSION_FLOOR_IS_TIME_OF_SEAL -> 5;
+            case SEAL_MISSES_A_PARTITION -> 8;
+            case ABORTED_SWITCH_IS_COMMITTED -> 10;
             default -> 1;
         };
     }
 
-    /** @throws AssertionError with the failure as its cause, and with what happened before */
     private void run(long seed, LoadBug planted) {
+        run(seed, world -> {
+            switch (planted) {
+                case SWITCH_HAS_NO_OWNER, MERGE_HAS_NO_OWNER ->
+                    new ShellLoadCrashes(world, planted, Crash.COMMAND_AND_ITS_NODE).run();
+                case HEARTBEATS_ARE_LOST -> new ShellLoadCrashes(world, planted, Crash.ALL_NODES).run();
+                default -> runWithRandomFaults(world, planted, planted == LoadBug.NONE ? seed % 4 : 0);
+            }
+        });
+    }
+
+    private void runWithRandomFaults(ShellWorld world, LoadBug planted, long variant) {
+        world.hasColdReads = variant == 1;
+        world.hasMoves = variant == 2;
+        if (variant == 3) {
+            world.orchestrator.request(AdminRequests.setReplicas(TABLE, 2));
+            world.orchestrator.request(AdminRequests.setLearners(TABLE, "z", 1));
+        }
+        new ShellLoads(world, planted, reached).run();
+    }
+
+    /** @throws AssertionError with the failure as its cause, and with what happened before */
+    private void run(long seed, Consumer<ShellWorld> scenario) {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, ShellBug.NONE, directory.resolve("world-" + ++worlds), trace::add)) {
-            long variant = planted == LoadBug.NONE ? seed % 4 : 0;
-            world.hasColdReads = variant == 1;
-            world.hasMoves = variant == 2;
-            if (variant == 3) {
-                world.orchestrator.request(AdminRequests.setReplicas(TABLE, 2));
-                world.orchestrator.request(AdminRequests.setLearners(TABLE, "z", 1));
-            }
-            new ShellLoads(world, planted, reached).run();
-
+            scenario.accept(world);
         } catch (AssertionError | RuntimeException broken) {
             throw new AssertionError(broken + "\n" + String.join("\n", trace), broken);
         }

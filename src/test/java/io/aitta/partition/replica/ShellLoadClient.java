@@ -259,6 +259,7 @@ final class ShellLoadClient {
 
     private void acknowledged(Stamped write, long generation, List<RedisReply> replies) {
         int last = replies.size() - 1;
+        model.sawWrite(write.before(), generation);
         model.sawStrongly(
                 write.before(),
                 generation,

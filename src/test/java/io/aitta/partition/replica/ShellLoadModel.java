@@ -30,8 +30,12 @@ final class ShellLoadModel {
     /** The source without keys. */
     static final String EMPTY = "empty";
 
-    /** What was known when a call began. */
-    record Before(long generation, Map<String, String> values, Map<String, Long> versions) {}
+    /**
+     * What was known when a call began.
+     *
+     * @param seal the epoch of the newest seal that all partitions of the generation had acknowledged; 0 if there is none
+     */
+    record Before(long generation, Map<String, String> values, Map<String, Long> versions, long seal) {}
 
     /**
      * @param first the values at the switch to this generation
@@ -42,6 +46,8 @@ final class ShellLoadModel {
     private final ShellWorld world;
     private final TreeMap<Long, Content> generations = new TreeMap<>();
     private final Set<Long> replacedAsEmpty = new HashSet<>();
+    private final Map<Long, Long> sealsByGeneration = new HashMap<>();
+    private final Set<Long> committedSeals = new HashSet<>();
     private final Map<String, Long> versions = new HashMap<>();
     private final Map<String, String> valuesByVersion = new HashMap<>();
     private final TreeMap<Long, Long> latestMicros = new TreeMap<>();
@@ -82,10 +88,31 @@ final class ShellLoadModel {
     }
 
     Before now() {
-        return new Before(generations.lastKey(), Map.copyOf(newest()), Map.copyOf(versions));
+        return new Before(generations.lastKey(), Map.copyOf(newest()), Map.copyOf(versions), sealsByGeneration.getOrDefault(generations.lastKey(), 0L));
+    }
+
+    /** All partitions of a generation have acknowledged the seal of this epoch. */
+    void sealed(long generation, long epoch) {
+        sealsByGeneration.merge(generation, epoch, Math::max);
+    }
+
+    /** A write that began after a seal may succeed in that generation only if the seal was withdrawn. */
+    void sawWrite(Before before, long generation) {
+        boolean isInForce = committedSeals.contains(before.seal())
+                || world.orchestrator.topology().loads().stream()
+                        .anyMatch(load -> sealsOf(load).contains(before.seal()));
+        check(
+                before.seal() == 0 || generation != before.generation() || !isInForce,
+                "a write was acknowledged after the seal of epoch %d",
+                before.seal());
+    }
+
+    private static List<Long> sealsOf(LoadInfo load) {
+        return load.isMerge() ? List.of(load.switchEpoch(), load.generation()) : List.of(load.switchEpoch());
     }
 
     void switched(LoadInfo load) {
+        committedSeals.addAll(sealsOf(load));
         if (load.message().getMode() == LoadMode.LOAD_MODE_IF_EMPTY) {
             check(seemsEmpty(), "generation %d was not empty: %s", generations.lastKey(), newest());
             replacedAsEmpty.add(generations.lastKey());

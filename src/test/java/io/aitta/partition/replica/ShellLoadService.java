@@ -11,6 +11,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.rows.RowRun;
 import io.aitta.partition.load.LoadFailure;
 import io.aitta.partition.load.TableLoads;
+import io.aitta.partition.replica.ShellLoadCrashes.Step;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -25,6 +26,7 @@ import io.aitta.topology.rules.Decision;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * Takes the place of {@code LoadService} in one process: the real {@link TableLoads}, with a slow and unreliable way to the real
@@ -44,6 +46,11 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
         return process.deadline(DEADLINE);
     }
 
+    /** @param load null for the request that begins it */
+    <T> CompletionStage<T> serve(LoadInfo load, Supplier<CompletionStage<T>> request) {
+        return load == null ? request.get() : loads.heartbeatsOf(process, node).around(TABLE, load.generation(), request);
+    }
+
     CompletionStage<LoadInfo> begin(BeginLoadRequest request) {
         return submit(LoadCommand.newBuilder().setTable(TABLE).setBegin(request).build())
                 .thenApply(decided -> decided.load(TABLE).orElseThrow());
@@ -53,6 +60,7 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
     CompletionStage<Topology> submit(LoadCommand command) {
         var response = new CompletableFuture<Topology>();
         loads.atStep(node);
+        reach(command, Step.BEGIN_SENT, Step.SWITCH_REQUESTED, Step.COMMIT_SENT);
         boolean isLate = loads.happens(
                 !command.hasCommitSwitch() ? 20 : loads.planted == LoadBug.ABORTED_SWITCH_IS_COMMITTED ? 1 : 6);
         world.time.after(world.random.nextLong((isLate ? 400 : 4) * MILLI), () -> decide(command, response));
@@ -69,6 +77,7 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
         }
         var decision = loads.decide(withPlantedBug(command), process.router.nowMillis());
         var decided = world.orchestrator.topology();
+        reach(command, Step.BEGUN, Step.SWITCH_BEGUN, Step.COMMITTED);
         process.virtual.execute(() -> {
             if (!loads.happens(10)) {
                 node.learn(process);
@@ -80,6 +89,15 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
                 response.complete(decided);
             }
         });
+    }
+
+    private void reach(LoadCommand command, Step ofBegin, Step ofSwitch, Step ofCommit) {
+        switch (command.getKindCase()) {
+            case BEGIN -> loads.onStep.accept(ofBegin, node);
+            case BEGIN_SWITCH -> loads.onStep.accept(ofSwitch, node);
+            case COMMIT_SWITCH -> loads.onStep.accept(ofCommit, node);
+            default -> {}
+        }
     }
 
     private LoadCommand withPlantedBug(LoadCommand command) {
@@ -114,7 +132,23 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
                                     write.isDivisible(),
                                     changed(write.partition(), write.operation())))
                             .toList();
-            return real.writeAll(seals, (Acknowledgement) arguments[1], (long) arguments[2]);
+            var seal = decode(((List<Write>) arguments[0]).get(0).operation()).getSeal();
+            boolean isOfWrites = seal.getAllEpoch() == 0;
+            loads.onStep.accept(isOfWrites ? Step.SEAL_OF_WRITES_SENT : Step.SEAL_SENT, node);
+            return real.writeAll(seals, (Acknowledgement) arguments[1], (long) arguments[2])
+                    .thenApply(responses -> {
+                        if (responses.stream()
+                                .allMatch(response -> response.reply() instanceof WriteReply.Done done
+                                        && done.decode().hasSealed())) {
+                            if (loads.planted.checksWritesAfterSeal()) {
+                                loads.model.sealed(
+                                        seals.get(0).partition().tableEpoch(),
+                                        Math.max(seal.getAllEpoch(), seal.getWritesEpoch()));
+                            }
+                            loads.onStep.accept(isOfWrites ? Step.WRITES_SEALED : Step.SEALED, node);
+                        }
+                        return responses;
+                    });
         });
     }
 
@@ -129,17 +163,26 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
                     world.random.nextLong(500 * MILLI),
                     () -> process.virtual.execute(() -> process.router.send(partition, sent, deadline())));
         }
-        return process.router.send(partition, sent, deadlineNanos);
+        boolean isRun = decode(operation).hasRun();
+        loads.onStep.accept(isRun ? Step.RUN_SENT : Step.OPEN_SENT, node);
+        return process.router.send(partition, sent, deadlineNanos).thenApply(reply -> {
+            loads.onStep.accept(isRun ? Step.RUN_APPENDED : Step.OPENED, node);
+            return reply;
+        });
     }
 
     private byte[] changed(PartitionId partition, byte[] operation) {
+        var step = decode(operation);
+        loads.planted.change(partition, step);
+        if (step.hasRun() && loads.isCorrupt(partition.tableEpoch())) {
+            step.getRunBuilder().setRows(withoutFirstRow(step.getRun().getRows()));
+        }
+        return Operations.encode(step, null);
+    }
+
+    private static Operation.Builder decode(byte[] operation) {
         try {
-            var step = Operation.newBuilder().mergeFrom(operation);
-            loads.planted.change(partition, step);
-            if (step.hasRun() && loads.isCorrupt(partition.tableEpoch())) {
-                step.getRunBuilder().setRows(withoutFirstRow(step.getRun().getRows()));
-            }
-            return Operations.encode(step, null);
+            return Operation.newBuilder().mergeFrom(operation);
         } catch (InvalidProtocolBufferException e) {
             throw new AssertionError(e);
         }

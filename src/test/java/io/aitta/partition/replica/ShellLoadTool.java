@@ -52,11 +52,12 @@ final class ShellLoadTool {
     private final Map<Integer, RowTotals> expected = new HashMap<>();
 
     /** The longest time between two requests. Slow loads meet checkpoints and snapshots. */
-    private final long pauseNanos;
+    private long pauseNanos;
 
     private LoadInfo load;
     private boolean isVerified;
     private boolean hasEnded;
+    private boolean isSuspended;
 
     ShellLoadTool(ShellLoads loads) {
         this.loads = loads;
@@ -66,6 +67,19 @@ final class ShellLoadTool {
 
     boolean hasEnded() {
         return hasEnded;
+    }
+
+    void kill() {
+        hasEnded = true;
+    }
+
+    /** A suspended command sends no request, so the cluster cannot tell it from a dead one. */
+    void setSuspended(boolean suspended) {
+        isSuspended = suspended;
+    }
+
+    void slowDown(long maxPauseNanos) {
+        pauseNanos = maxPauseNanos;
     }
 
     boolean hasSwitched() {
@@ -200,9 +214,13 @@ final class ShellLoadTool {
     }
 
     private CompletionStage<Void> compare(DigestRowsRequest request, RowTotals before) {
-        return call(node -> isVerified
-                        ? new CompletableFuture<DigestRowsResponse>()
-                        : node.steps().digest(request, node.deadline()))
+        return call(node -> {
+                    if (isVerified) {
+                        return new CompletableFuture<DigestRowsResponse>();
+                    }
+                    loads.onStep.accept(ShellLoadCrashes.Step.VERIFYING, node.node());
+                    return node.steps().digest(request, node.deadline());
+                })
                 .thenCompose(page -> {
                     var totals = RowCounter.sum(before, page.getTotals());
                     if (!page.getCursor().isEmpty()) {
@@ -249,6 +267,9 @@ final class ShellLoadTool {
     private <T> void attempt(Function<ShellLoadService, CompletionStage<T>> request, CompletableFuture<T> result) {
         if (hasEnded) {
             return;
+        } else if (isSuspended) {
+            world.time.after(50 * MILLI, () -> attempt(request, result));
+            return;
         }
         var node = world.any(List.copyOf(world.nodes()));
         var response = new CompletableFuture<T>();
@@ -258,7 +279,7 @@ final class ShellLoadTool {
         node.process()
                 .ifPresent(process -> process.virtual.execute(
                         () -> loads.watch(completedFuture(new ShellLoadService(loads, world, node, process))
-                                .thenCompose(request)
+                                .thenCompose(service -> service.serve(load, () -> request.apply(service)))
                                 .handle((value, failure) -> failure == null
                                         ? response.complete(value)
                                         : response.completeExceptionally(failure)))));

@@ -12,6 +12,7 @@ import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.load.LoadHeartbeats;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.record.v1.SealLevel;
@@ -28,21 +29,29 @@ import io.aitta.topology.rules.Decision;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 
 /**
  * A scenario for a {@link ShellWorld}: two operators keep replacing and merging the table, while clients use it. Faults, splits and
- * cancellations are aimed at the steps of the loads. When the faults have ended, loads and clients must succeed, and nothing of the
- * dead generations may remain.
+ * cancellations are aimed at the steps of the loads. When the faults have ended, the table must serve again without an operator. Then
+ * loads must succeed, and nothing of the dead generations may remain.
  */
 final class ShellLoads {
     private static final long MILLI = 1_000_000;
     private static final long TROUBLE = 8_000 * MILLI;
     private static final long LIMIT = 20_000 * MILLI;
+    private static final long HEARTBEAT_INTERVAL = 40 * MILLI;
+
+    /** For the ticks of the orchestrator, and for a request that is in flight when its command dies. */
+    private static final long MARGIN = 250 * MILLI;
+
     private static final int MAX_CLOCK_ERROR_MILLIS = 1_000;
 
     /** What the simulation must reach to be worth its time. */
@@ -77,7 +86,11 @@ final class ShellLoads {
     /** Explains a load that does not end. */
     String lastRejection = "";
 
+    /** Is told which node has reached which step of a load, perhaps by a task of that node. */
+    BiConsumer<ShellLoadCrashes.Step, ShellNode> onStep = (step, node) -> {};
+
     private final Collection<Situation> reached;
+    private final Map<ShellProcess, LoadHeartbeats> heartbeats = new HashMap<>();
     private final ShellTrouble trouble;
     private final List<ShellLoadClient> clients = new ArrayList<>();
     private final List<ShellLoadTool> tools = new ArrayList<>();
@@ -98,7 +111,7 @@ final class ShellLoads {
         world.checkpointInterval = Duration.ofMillis(150 + world.random.nextInt(600));
         // Either each run is ingested at once, or a file stays open until a checkpoint or the last run.
         world.incomingFileBytes = world.random.nextBoolean() ? 0 : 100_000;
-        world.placements = planted::placementsOf;
+        world.placements = node -> planted.placementsOf(node, world.time::nanos);
         world.aroundStore = this::observe;
         world.nodes().forEach(node -> node.clockAheadMillis = world.random.nextInt(MAX_CLOCK_ERROR_MILLIS));
     }
@@ -106,9 +119,7 @@ final class ShellLoads {
     /** @throws AssertionError telling what went wrong */
     void run() {
         world.nodes().forEach(ShellNode::start);
-        world.orchestrator.startReconciler();
-        world.nodes().forEach(node -> clients.add(new ShellLoadClient(node, this)));
-        clients.forEach(ShellLoadClient::keepCalling);
+        startClients();
         if (world.hasMoves) {
             new ShellAdmin(world).keepMoving();
         }
@@ -126,11 +137,21 @@ final class ShellLoads {
         }
     }
 
+    void startClients() {
+        world.orchestrator.startReconciler();
+        world.nodes().forEach(node -> clients.add(new ShellLoadClient(node, this)));
+        clients.forEach(ShellLoadClient::keepCalling);
+    }
+
     private void recover() {
+        if (happens(2)) {
+            tools.forEach(ShellLoadTool::kill);
+        }
         world.stopFaults();
         awaitTools();
-        // Pauses, full disks and late commands end by themselves.
+        // Pauses of nodes, full disks and late commands end by themselves.
         world.until(world.time.nanos() + 2_500 * MILLI);
+        awaitService();
         load().ifPresent(abandoned -> start(resuming(abandoned), false));
         awaitTools();
         start(request(LoadMode.LOAD_MODE_MERGE, "merge"), true);
@@ -140,7 +161,22 @@ final class ShellLoads {
         assertThat(last.hasSwitched()).as("a merge without faults succeeds").isTrue();
     }
 
-    private void awaitTools() {
+    /** The table must serve reads and writes again within the orchestrator's timeout, although no command is running. */
+    void awaitService() {
+        var timeouts = ShellOrchestrator.LOAD_TIMEOUTS;
+        world.await(
+                "the pause ends",
+                MARGIN + (load().filter(LoadInfo::isMerge).isPresent() ? timeouts.mergeNanos() : timeouts.switchNanos()),
+                () -> load().filter(LoadInfo::pausesTable).isEmpty());
+        awaitClients();
+    }
+
+    private void awaitClients() {
+        clients.forEach(ShellLoadClient::expectSuccess);
+        world.await("each client succeeds", LIMIT / 4, () -> clients.stream().allMatch(ShellLoadClient::hasSucceeded));
+    }
+
+    void awaitTools() {
         try {
             world.await("all commands end", LIMIT, () -> tools.stream().allMatch(ShellLoadTool::hasEnded));
         } catch (AssertionError stuck) {
@@ -159,11 +195,10 @@ final class ShellLoads {
         }
     }
 
-    private void checkAtRest() {
+    void checkAtRest() {
         awaitTools();
         assertThat(load()).isEmpty();
-        clients.forEach(ShellLoadClient::expectSuccess);
-        world.await("each client succeeds", LIMIT / 4, () -> clients.stream().allMatch(ShellLoadClient::hasSucceeded));
+        awaitClients();
         world.until(world.time.nanos() + 500 * MILLI);
         world.await("all splits and moves end", LIMIT, world.orchestrator::isSettled);
         world.orchestrator.stopReconciler();
@@ -204,7 +239,7 @@ final class ShellLoads {
         });
     }
 
-    private ShellLoadTool start(BeginLoadRequest request, boolean cancels) {
+    ShellLoadTool start(BeginLoadRequest request, boolean cancels) {
         var tool = new ShellLoadTool(this).run(request, cancels);
         tools.add(tool);
         return tool;
@@ -230,7 +265,7 @@ final class ShellLoads {
         return request(load.message().getMode(), load.table().message().getLoadSource());
     }
 
-    private BeginLoadRequest request(LoadMode mode, String source) {
+    BeginLoadRequest request(LoadMode mode, String source) {
         var request = BeginLoadRequest.newBuilder()
                 .setTable(TABLE)
                 .setMode(mode)
@@ -269,6 +304,16 @@ final class ShellLoads {
 
     boolean isSwitching() {
         return load().filter(load -> load.switchEpoch() != 0).isPresent();
+    }
+
+    LoadHeartbeats heartbeatsOf(ShellProcess process, ShellNode node) {
+        return heartbeats.computeIfAbsent(
+                process,
+                first -> new LoadHeartbeats(
+                        node::topology,
+                        planted == LoadBug.HEARTBEATS_ARE_LOST ? lost -> {} : world.orchestrator::onHeartbeat,
+                        world.time::nanos,
+                        HEARTBEAT_INTERVAL));
     }
 
     /** Applies a command to the topology, and tells the model. */
@@ -336,7 +381,12 @@ final class ShellLoads {
                                 .map(process -> process.replicas.get(
                                         world.any(load.partitions()).id())))
                         .ifPresent(replica -> replica.decide(new Input.TransferPrimary(Optional.empty())));
-            case 6 -> trouble.strike(ShellTrouble.Kind.KILL, victim);
+            case 6 -> {
+                trouble.strike(ShellTrouble.Kind.KILL, victim);
+                if (happens(2)) {
+                    tools.forEach(ShellLoadTool::kill);
+                }
+            }
             default -> trouble.strike(victim);
         }
     }

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -10,6 +11,7 @@ import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.reconciler.ClusterUsage;
+import io.aitta.topology.reconciler.LoadSupervisor;
 import io.aitta.topology.reconciler.MoveSteps;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.Reconciler;
@@ -24,6 +26,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 
 /**
  * Runs the real rules of the topology and the real {@link Reconciler} for a {@link ShellWorld}. Only their surroundings are a
@@ -36,6 +39,13 @@ final class ShellOrchestrator {
     private static final long TICK = 20 * MILLI;
     private static final long NEVER = TimeUnit.DAYS.toNanos(1);
 
+    /** In about the proportion of the real ones to {@link ShellLoadService#DEADLINE}. */
+    static final LoadSupervisor.Timeouts LOAD_TIMEOUTS =
+            new LoadSupervisor.Timeouts(750 * MILLI, 1_600 * MILLI, 15_000 * MILLI, 60_000 * MILLI);
+
+    /** Sees each command of the supervisor, and says whether it is applied. */
+    Predicate<TopologyCommand> onOverdue = command -> true;
+
     private final ShellWorld world;
     private final List<TopologyCommand.PrimaryReport> elections = new ArrayList<>();
     private final Map<PartitionId, PartitionReport> reports = new TreeMap<>();
@@ -43,6 +53,8 @@ final class ShellOrchestrator {
 
     /** Null while only admin commands and elections change the topology. */
     private Reconciler reconciler;
+
+    private LoadSupervisor supervisor = new LoadSupervisor(LOAD_TIMEOUTS);
 
     ShellOrchestrator(ShellWorld world) {
         this.world = world;
@@ -108,6 +120,11 @@ final class ShellOrchestrator {
         reconciler = new Reconciler(new Reconciler.Settings(
                 4, 4, 2, NEVER, returnAfter, 1_000 * MILLI, 500 * MILLI, false, SplitSettings.MANUAL));
         reports.clear();
+        supervisor = new LoadSupervisor(LOAD_TIMEOUTS);
+    }
+
+    void onHeartbeat(LoadCommand heartbeat) {
+        supervisor.onHeartbeat(topology, heartbeat);
     }
 
     void stopReconciler() {
@@ -126,6 +143,9 @@ final class ShellOrchestrator {
             apply(new TopologyCommand.ReportPrimaries(List.copyOf(elections)));
             elections.clear();
         }
+        supervisor.tick(topology, up(), world.time.nanos()).stream()
+                .filter(onOverdue)
+                .forEach(this::apply);
         if (reconciler != null) {
             reconcile();
         }

@@ -250,6 +250,17 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
+    void theSealOfASplitThatHasNotBegunInItsEpochEnds() {
+        assertThat(call("FT._SEAL 1")).isEqualTo(0L);
+        assertThat(call("FT.CREATE i SCHEMA t TAG")).isEqualTo("OK");
+        call("FT.DROPINDEX i");
+
+        call("FT._SEAL 1000000");
+        call("FT._SEAL 1");
+        assertThat(call("FT.CREATE i SCHEMA t TAG").toString()).contains("need a table with one partition");
+    }
+
+    @Test
     void moduleListNamesSearchAndJson() {
         assertThat(call("MODULE LIST").toString()).contains("name, search, ver, 21000", "name, ReJSON");
         assertThat(call("INFO modules").toString()).contains("module:name=search,ver=21000,", "module:name=ReJSON,");

@@ -126,6 +126,11 @@ public interface Placements {
         return false;
     }
 
+    /** See {@link io.aitta.topology.Topology#isFirstSplitWithdrawn}. */
+    default boolean isFirstSplitWithdrawn(PartitionId partition, long splitEpoch) {
+        return false;
+    }
+
     /** Whether a load fills the partition's generation, or has filled it. */
     default boolean beginsWithLoad(PartitionId partition) {
         return false;

@@ -215,7 +215,9 @@ final class ActiveOrchestrator extends Phase {
         if (change.command() instanceof LoadCommand command && command.hasHeartbeat()) {
             // A heartbeat must not wait in the queue, or a slow change would make a live command look dead.
             loads.onHeartbeat(topology, command);
-            change.request().replyTo().tell(new OrchestratorReply.Done(topology.epoch().value()));
+            change.request()
+                    .replyTo()
+                    .tell(new OrchestratorReply.Done(topology.epoch().value()));
             return;
         }
         boolean isInProgress = work instanceof Work.Admin admin
@@ -329,7 +331,11 @@ final class ActiveOrchestrator extends Phase {
             } else if (begun instanceof Work.Reconcile) {
                 reconciler.written(false);
             } else {
-                Invariant.checkKind(begun, begun instanceof Work.Register || begun instanceof Work.Report || begun instanceof Work.Supervise);
+                Invariant.checkKind(
+                        begun,
+                        begun instanceof Work.Register
+                                || begun instanceof Work.Report
+                                || begun instanceof Work.Supervise);
             }
             // Registrations and reports of primaries need no response: the nodes repeat them.
             return;
@@ -441,7 +447,11 @@ final class ActiveOrchestrator extends Phase {
         } else if (rejected instanceof Work.Admin admin) {
             reject(admin.waiting(), OrchestratorReply.Rejected.of(rejection));
         } else {
-            Invariant.checkKind(rejected, rejected instanceof Work.Report || rejected instanceof Work.Reconcile || rejected instanceof Work.Supervise);
+            Invariant.checkKind(
+                    rejected,
+                    rejected instanceof Work.Report
+                            || rejected instanceof Work.Reconcile
+                            || rejected instanceof Work.Supervise);
         }
     }
 

@@ -56,8 +56,8 @@ record SplitSeals(PartitionAccess partitions) {
     private CompletableFuture<Boolean> seal(PartitionId partition, Topology topology) {
         var command = RedisCommand.newBuilder().addArguments(ByteString.copyFromUtf8("ft._seal"));
         if (Feature.SPLIT_SEAL_EPOCHS.isEnabledAt(topology.clusterVersion())) {
-            command.addArguments(
-                    ByteString.copyFromUtf8(Long.toString(topology.epoch().next().value())));
+            command.addArguments(ByteString.copyFromUtf8(
+                    Long.toString(topology.epoch().next().value())));
         }
         var request = RedisRequest.newBuilder()
                 .setTable(TableSettings.newBuilder().setClusterVersion(topology.clusterVersion()))

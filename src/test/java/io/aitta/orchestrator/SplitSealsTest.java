@@ -34,7 +34,8 @@ class SplitSealsTest {
         cluster.accept(CreateTableRequest.newBuilder().setName("t").build());
         var created = cluster.topology().partitionsOf("t").get(0);
         partition = created.id();
-        var elected = new TopologyCommand.PrimaryReport(partition, new Primary(new Term(1), created.preferredPrimary()));
+        var elected =
+                new TopologyCommand.PrimaryReport(partition, new Primary(new Term(1), created.preferredPrimary()));
         planned = Topologies.after(cluster.topology(), new TopologyCommand.ReportPrimaries(List.of(elected)));
     }
 

@@ -366,7 +366,7 @@ final class CheckRules {
             String advice = String.format(
                     Locale.ROOT,
                     ", and rejects writes that add data until it has a quarter more than its reserve of %,d MiB."
-                            + " Delete data or add disk space",
+                            + " Delete data or add disk space; 'aitta du' shows what takes the space",
                     disk.getReserveBytes() / MIB);
             about(CHECK_VERDICT_CRITICAL, CHECK_KIND_DISK, node, left(disk) + advice);
         }
@@ -652,15 +652,22 @@ final class CheckRules {
             about(
                     CHECK_VERDICT_CRITICAL,
                     partition,
-                    "has no primary: requests that cross partitions fail, and locked keys stay locked" + recoveryAdvice(partition));
+                    "has no primary: requests that cross partitions fail, and locked keys stay locked"
+                            + recoveryAdvice(partition));
         } else if (partition.hasParent() && partition.getTerm() == 0) {
             // A partition that is being split off has no primary until the store has flushed, which can take longer
             // than the pause before the second check. If its nodes are down, its parent has a critical finding.
             about(CHECK_VERDICT_DEGRADED, partition, "has not started yet: its requests wait for the split");
         } else if (isMeta(partition)) {
-            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: the topology cannot be changed" + recoveryAdvice(partition));
+            about(
+                    CHECK_VERDICT_CRITICAL,
+                    partition,
+                    "has no primary: the topology cannot be changed" + recoveryAdvice(partition));
         } else {
-            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: it takes no writes and no strong reads" + recoveryAdvice(partition));
+            about(
+                    CHECK_VERDICT_CRITICAL,
+                    partition,
+                    "has no primary: it takes no writes and no strong reads" + recoveryAdvice(partition));
         }
     }
 

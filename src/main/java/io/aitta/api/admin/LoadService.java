@@ -188,7 +188,10 @@ record LoadService(
 
     @Override
     public CompletionStage<DigestRowsResponse> digestRows(DigestRowsRequest request) {
-        return heartbeats.around(request.getTable(), request.getGeneration(), () -> serve(loads -> loads.digest(request, call.deadlineNanos())));
+        return heartbeats.around(
+                request.getTable(),
+                request.getGeneration(),
+                () -> serve(loads -> loads.digest(request, call.deadlineNanos())));
     }
 
     @Override

@@ -322,7 +322,8 @@ public final class IndexCommands {
         if (call.size() > 2) {
             throw RedisException.syntax();
         } else if (call.size() == 2) {
-            RedisException.requireEnabled(Feature.SPLIT_SEAL_EPOCHS, call.table().getClusterVersion(), "epoch");
+            RedisException.requireEnabled(
+                    Feature.SPLIT_SEAL_EPOCHS, call.table().getClusterVersion(), "epoch");
         }
         var splitEpoch = call.size() == 2 ? Optional.of(call.integer(1)) : Optional.<Long>empty();
         return keys -> {

@@ -9,13 +9,17 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 
 /** What the node's topology says about a replica's generation of its table, at the time of each call: see {@link Placements}. */
-record Generation(boolean beginsWithLoad, BooleanSupplier isHidden, LongPredicate isSealWithdrawn, LongPredicate isFirstSplitWithdrawn) {
+record Generation(
+        boolean beginsWithLoad,
+        BooleanSupplier isHidden,
+        LongPredicate isSealWithdrawn,
+        LongPredicate isFirstSplitWithdrawn) {
     static Generation of(PartitionId id, Placements placements) {
         return new Generation(
                 placements.beginsWithLoad(id),
                 () -> placements.isHidden(id),
                 epoch -> placements.isSealWithdrawn(id, epoch),
- epoch -> placements.isFirstSplitWithdrawn(id, epoch));
+                epoch -> placements.isFirstSplitWithdrawn(id, epoch));
     }
 
     SealLevel sealLevelOf(ApplyStateRecord state) {

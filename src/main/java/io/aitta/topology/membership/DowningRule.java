@@ -48,7 +48,8 @@ public final class DowningRule {
             return Optional.of("its process has exited");
         }
         if (isBlocking && millis >= (sign == Liveness.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
-            return Optional.of("it is unreachable, and an admin command, a load, or a joining or leaving node waits for it");
+            return Optional.of(
+                    "it is unreachable, and an admin command, a load, or a joining or leaving node waits for it");
         }
         return millis >= removeAfterMillis
                 ? Optional.of("it has been unreachable for " + removeAfterMillis / 1_000 + " s")

@@ -59,7 +59,8 @@ final class LoadRules {
         return switch (command.getKindCase()) {
             case CANCEL -> topology.toBuilder().cancelLoads(load::equals, "an administrator has asked for it");
             case BEGIN_SWITCH -> beginSwitch(topology, load);
-            case ABORT_SWITCH -> abortSwitch(topology, new AbortSwitch(load.name(), command.getAbortSwitch(), "an attempt has failed"));
+            case ABORT_SWITCH ->
+                abortSwitch(topology, new AbortSwitch(load.name(), command.getAbortSwitch(), "an attempt has failed"));
             case COMMIT_SWITCH -> commitSwitch(topology, load, command.getCommitSwitch(), now);
             case BEGIN, HEARTBEAT, KIND_NOT_SET -> topology.toBuilder();
         };

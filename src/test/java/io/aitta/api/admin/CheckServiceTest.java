@@ -413,16 +413,15 @@ class CheckServiceTest {
     void aPartitionWithoutAMajorityNamesTheCommandThatRecoversIt() {
         var topology = view.current();
         view = TestViews.of(topology.toBuilder()
-                .update(
-                        topology.partitionsOf("users").get(1).id(),
-                        partition -> partition.without(new NodeId("n001")))
+                .update(topology.partitionsOf("users").get(1).id(), partition -> partition.without(new NodeId("n001")))
                 .preview());
         nodes.with("n002", NodeState.DOWN);
 
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
                 .extracting(CheckFinding::getMessage)
-                .contains("users/1 has no primary: it takes no writes and no strong reads. Start n002. Only if these nodes"
-                        + " are lost for good: aitta partition recover users 1 --unsafe");
+                .contains(
+                        "users/1 has no primary: it takes no writes and no strong reads. Start n002. Only if these nodes"
+                                + " are lost for good: aitta partition recover users 1 --unsafe");
     }
 
     @Test

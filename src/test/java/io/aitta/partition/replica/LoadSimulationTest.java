@@ -63,7 +63,8 @@ class LoadSimulationTest {
     /** The first seeds are known to be enough. The others follow if a change of the code has shifted the schedule. */
     @Test
     void reachesEverySituation() {
-        var seeds = LongStream.concat(LongStream.of(113, 100, 101, 102, 104, 27, 24), LongStream.range(100, 100 + MAX_TO_FIND))
+        var seeds = LongStream.concat(
+                        LongStream.of(113, 100, 101, 102, 104, 27, 24), LongStream.range(100, 100 + MAX_TO_FIND))
                 .iterator();
         var missing = EnumSet.allOf(Situation.class);
         while (!missing.isEmpty() && seeds.hasNext()) {

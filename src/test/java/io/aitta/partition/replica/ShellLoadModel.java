@@ -88,7 +88,11 @@ final class ShellLoadModel {
     }
 
     Before now() {
-        return new Before(generations.lastKey(), Map.copyOf(newest()), Map.copyOf(versions), sealsByGeneration.getOrDefault(generations.lastKey(), 0L));
+        return new Before(
+                generations.lastKey(),
+                Map.copyOf(newest()),
+                Map.copyOf(versions),
+                sealsByGeneration.getOrDefault(generations.lastKey(), 0L));
     }
 
     /** All partitions of a generation have acknowledged the seal of this epoch. */

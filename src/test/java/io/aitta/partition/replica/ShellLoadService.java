@@ -48,7 +48,9 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
 
     /** @param load null for the request that begins it */
     <T> CompletionStage<T> serve(LoadInfo load, Supplier<CompletionStage<T>> request) {
-        return load == null ? request.get() : loads.heartbeatsOf(process, node).around(TABLE, load.generation(), request);
+        return load == null
+                ? request.get()
+                : loads.heartbeatsOf(process, node).around(TABLE, load.generation(), request);
     }
 
     CompletionStage<LoadInfo> begin(BeginLoadRequest request) {

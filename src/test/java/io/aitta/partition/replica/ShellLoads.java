@@ -166,7 +166,10 @@ final class ShellLoads {
         var timeouts = ShellOrchestrator.LOAD_TIMEOUTS;
         world.await(
                 "the pause ends",
-                MARGIN + (load().filter(LoadInfo::isMerge).isPresent() ? timeouts.mergeNanos() : timeouts.switchNanos()),
+                MARGIN
+                        + (load().filter(LoadInfo::isMerge).isPresent()
+                                ? timeouts.mergeNanos()
+                                : timeouts.switchNanos()),
                 () -> load().filter(LoadInfo::pausesTable).isEmpty());
         awaitClients();
     }

@@ -60,7 +60,9 @@ class LoadSupervisorTest {
         assertThat(topology.loads()).hasSize(1);
         pass(1);
 
-        assertThat(changes).last().isEqualTo("the load of table 't' was cancelled: its command has sent no request for 45 s");
+        assertThat(changes)
+                .last()
+                .isEqualTo("the load of table 't' was cancelled: its command has sent no request for 45 s");
     }
 
     @Test
@@ -150,7 +152,9 @@ class LoadSupervisorTest {
     }
 
     private LoadCommand.Builder step(String table) {
-        return LoadCommand.newBuilder().setTable(table).setGeneration(load(table).generation());
+        return LoadCommand.newBuilder()
+                .setTable(table)
+                .setGeneration(load(table).generation());
     }
 
     private void accept(LoadCommand.Builder command) {

@@ -355,6 +355,8 @@ final class ActiveOrchestrator extends Phase {
         if (begun instanceof Work.Supervise supervise) {
             return decideAll(supervise.commands());
         }
+        Invariant.checkKind(
+                begun, begun instanceof Work.Register || begun instanceof Work.Report || begun instanceof Work.Admin);
         return TopologyState.decide(topology, command(begun));
     }
 

@@ -1,10 +1,5 @@
 package io.aitta.topology.reconciler;
 
-import static java.util.concurrent.TimeUnit.HOURS;
-import static java.util.concurrent.TimeUnit.MINUTES;
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
-import static java.util.concurrent.TimeUnit.SECONDS;
-
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -34,6 +29,8 @@ import java.util.Set;
  * so a pause or an isolation of the orchestrator does not cancel a live merge. Not thread-safe.
  */
 public final class LoadSupervisor {
+    private static final long SECOND = 1_000_000_000L;
+
     /**
      * @param switchNanos one attempt to switch is aborted after this time. The load can then still be finished
      * @param mergeNanos a merge is cancelled after this time without a request
@@ -42,13 +39,13 @@ public final class LoadSupervisor {
      */
     public record Timeouts(long switchNanos, long mergeNanos, long stalledNanos, long abandonedNanos) {
         /** An attempt has 10 s for its seals, and then needs one change of the topology. */
-        private static final long SWITCH_NANOS = SECONDS.toNanos(15);
+        private static final long SWITCH_NANOS = 15 * SECOND;
 
         /** Twice the time for which a command repeats a failing request. */
-        private static final long STALLED_NANOS = MINUTES.toNanos(10);
+        private static final long STALLED_NANOS = 10 * 60 * SECOND;
 
         /** Long enough to resume a restore on the next day. */
-        private static final long ABANDONED_NANOS = HOURS.toNanos(24);
+        private static final long ABANDONED_NANOS = 24 * 3_600 * SECOND;
 
         public static Timeouts withMergeTimeout(long mergeNanos) {
             return new Timeouts(SWITCH_NANOS, mergeNanos, STALLED_NANOS, ABANDONED_NANOS);
@@ -84,9 +81,12 @@ public final class LoadSupervisor {
         LoadInfo alive = topology.load(command.getTable())
                 .filter(load -> load.generation() == command.getGeneration())
                 .orElse(null);
+        if (alive == null) {
+            return;
+        }
         for (LoadInfo load : topology.loads()) {
             Timers ofLoad = timers.get(load.generation());
-            if (alive == null || ofLoad == null) {
+            if (ofLoad == null) {
                 continue;
             }
             boolean isSame = load.generation() == alive.generation();
@@ -157,6 +157,6 @@ public final class LoadSupervisor {
     }
 
     private static String seconds(long nanos) {
-        return NANOSECONDS.toSeconds(nanos) + " s";
+        return nanos / SECOND + " s";
     }
 }

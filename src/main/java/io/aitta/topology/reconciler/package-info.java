@@ -17,6 +17,7 @@
  *   <li>When a partition splits, and whether it may: {@code SplitPolicy}, from what {@code UsageMeter} and
  *       {@code WriteLoad} measure; {@code SplitRules}.
  *   <li>When the replicas of a lost node are replaced: {@code NodeUptimes}.
+ *   <li>When a load's switch is aborted, or the load of a dead command is cancelled: {@code LoadSupervisor}.
  * </ul>
  */
 package io.aitta.topology.reconciler;

@@ -1,5 +1,6 @@
 package io.aitta.kv.rdb;
 
+import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
@@ -117,9 +118,7 @@ public record Rdb(ValueType type, List<Element> elements) {
         }
         long firstMillis = in.littleEndian(Long.BYTES);
         if (encoding == EXPIRING_HASH_LISTPACK) {
-            return of(VALUE_TYPE_HASH, 3, in.listpack())
-                    .elements()
-                    .map(field -> Element.field(field.get(0), field.get(1), field.number(2)));
+            return packedExpiringFields(in);
         }
         return in.lazily(() -> {
             // The expiry time is relative: 0 means never, and 1 means firstMillis, the earliest time in the hash.
@@ -128,7 +127,15 @@ public record Rdb(ValueType type, List<Element> elements) {
         });
     }
 
-    private static StreamedValue of(ValueType type, int width, List<ByteString> items) {
+    static Stream<Element> packedExpiringFields(RdbInput in) {
+        var items = in.listpack();
+        checkArgument(items.size() % 3 == 0, "a listpack is corrupt");
+        return Lists.partition(items, 3).stream()
+                .map(Element::new)
+                .map(field -> Element.field(field.get(0), field.get(1), field.number(2)));
+    }
+
+    static StreamedValue of(ValueType type, int width, List<ByteString> items) {
         return new StreamedValue(type, Lists.partition(items, width).stream().map(Element::new));
     }
 

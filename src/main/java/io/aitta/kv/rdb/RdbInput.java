@@ -29,6 +29,12 @@ final class RdbInput {
     /** No cluster accepts a value of this size. */
     private static final int MAX_STRING_BYTES_IN_FILE = SizeLimits.MAX_VALUE + (1 << 20);
 
+    /**
+     * The items of a packed container are decoded at once, and take about 50 bytes each. By default, Redis packs at most a few
+     * thousand, but 3 MB of compressed input can hold a hundred million.
+     */
+    private static final int MAX_PACKED_ITEMS = 2_000_000;
+
     private static final int SKIPPED_BLOCK_BYTES = 1 << 20;
 
     private final Source source;
@@ -45,7 +51,7 @@ final class RdbInput {
     RdbInput(ByteString bytes, long budget, LongConsumer memory) {
         this(
                 (position, count) -> {
-                    checkArgument(count <= bytes.size() - position, "the payload is truncated");
+                    checkArgument(count <= bytes.size() - position, "a length exceeds the data");
                     return bytes.substring((int) position, (int) position + count);
                 },
                 Integer.MAX_VALUE,
@@ -89,7 +95,7 @@ final class RdbInput {
     }
 
     ByteString take(long count) {
-        checkArgument(count >= 0 && count <= Integer.MAX_VALUE, "the payload is truncated");
+        checkArgument(count >= 0 && count <= Integer.MAX_VALUE, "a length is invalid");
         position += count;
         return source.read(position - count, (int) count);
     }
@@ -198,13 +204,18 @@ final class RdbInput {
         return new Lzf(this, compressed, size).read((int) size);
     }
 
+    private void addPacked(List<ByteString> items, ByteString item) {
+        items.add(charge(item));
+        checkArgument(items.size() <= MAX_PACKED_ITEMS, "a packed part has more than %s items", MAX_PACKED_ITEMS);
+    }
+
     List<ByteString> intset() {
         var in = nested(string());
         int width = (int) in.littleEndian(Integer.BYTES);
         checkArgument(width == 2 || width == 4 || width == 8, "an intset is corrupt");
         var items = new ArrayList<ByteString>();
         for (long left = in.littleEndian(Integer.BYTES); left != 0; left--) {
-            items.add(charge(decimal(in.littleEndian(width))));
+            addPacked(items, decimal(in.littleEndian(width)));
         }
         return items;
     }
@@ -215,7 +226,7 @@ final class RdbInput {
         var items = new ArrayList<ByteString>();
         for (int first = in.unsignedByte(); first != END; first = in.unsignedByte()) {
             long start = in.position - 1;
-            items.add(charge(in.listpackItem(first)));
+            addPacked(items, in.listpackItem(first));
             int size = (int) (in.position - start);
             boolean isPadded = in.unsignedByte() == 0 && mayBePadded(size);
             in.take(backLengthBytes(size) - (isPadded ? 0L : 1L));
@@ -263,7 +274,7 @@ final class RdbInput {
         var items = new ArrayList<ByteString>();
         for (int previous = in.unsignedByte(); previous != END; previous = in.unsignedByte()) {
             in.take(previous == 0xfe ? Integer.BYTES : 0);
-            items.add(charge(in.ziplistItem(in.unsignedByte())));
+            addPacked(items, in.ziplistItem(in.unsignedByte()));
         }
         return items;
     }

@@ -64,7 +64,7 @@ final class RdbJson {
     static String problem(long moduleId) {
         return moduleId >>> VERSION_BITS == MODULE_NAME >>> VERSION_BITS
                 ? "this version of RedisJSON's encoding is not supported; copy with 'aitta import redis://HOST' without --follow"
-                : "types of modules other than JSON are not supported";
+                : "types of modules other than JSON are not supported, and its type is " + nameOf(moduleId);
     }
 
     /** Reads what follows the module's id, and returns JSON text, which has not been validated. */

@@ -15,7 +15,6 @@ import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
@@ -29,13 +28,12 @@ import java.util.function.Supplier;
  * @param pages fetches the page after a cursor. The scan must continue even if its snapshot is lost; see {@link
  *     io.aitta.client.AittaTable#scanPage}
  * @param commands runs a Redis command, and waits for its reply
- * @param snapshots reads the collections that do not fit into one reply. If empty, they are read in pages, which needs
- *     no primary
+ * @param snapshots reads the collections that do not fit into one reply
  */
 public record TableRows(
         Function<ByteString, CompletionStage<ScanPage>> pages,
         Function<List<ByteString>, RedisReply> commands,
-        Optional<KeySnapshots> snapshots)
+        KeySnapshots snapshots)
         implements Pump.Source<Object> {
     /** A reply of PTTL. */
     private static final long NEVER_EXPIRES = -1;
@@ -90,11 +88,7 @@ public record TableRows(
             return;
         }
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
-        if (snapshots.isEmpty() && entry.isLargeBitmap()) {
-            readParts(commands, entry.key(), (int) entry.fields(), splitter::add);
-        } else if (snapshots.isEmpty()) {
-            readElements(commands, entry.key(), entry.type(), splitter::add);
-        } else if (entry.isLargeBitmap() || !readAtOnce(entry, splitter::add)) {
+        if (entry.isLargeBitmap() || !readAtOnce(entry, splitter::add)) {
             readSnapshot(entry.key(), pump::checkStopped, rows);
         }
         splitter.flush();
@@ -122,7 +116,7 @@ public record TableRows(
         // The snapshot has the expiry time by the cluster's clock, so the cluster is asked how much of it remains.
         Supplier<Long> remaining = Suppliers.memoize(
                 () -> commands.apply(Element.of("PTTL", key).items()).getInteger());
-        snapshots.orElseThrow().read(key, checkStopped, (stored, row) -> {
+        snapshots.read(key, checkStopped, (stored, row) -> {
             long millis = stored.expiresAtMillis() == 0 ? NEVER_EXPIRES : remaining.get();
             if (millis == NEVER_EXPIRES || millis > 0) {
                 rows.accept(millis > 0 ? row.expiringAfter(millis) : row);

@@ -119,7 +119,7 @@ class TransferPropertyTest {
             var checkpoint = out.checkpoint().every(Duration.ofNanos(saveIntervalNanos));
             // A killed process does not save its checkpoint once more.
             byte[][] saved = {Files.readAllBytes(ExportFile.sidecarOf(file))};
-            var source = new TableRows(pages.compose(cursor -> remember(saved, cursor)), null, Optional.empty());
+            var source = new TableRows(pages.compose(cursor -> remember(saved, cursor)), null, null);
             try {
                 assertThat(new Pump<>(out, checkpoint, failure -> false, totals -> {}).run(source))
                         .isTrue();

@@ -57,8 +57,8 @@ import picocli.CommandLine.Option;
                     + "values that are not UTF-8 are in base64. Each partition is exported from a snapshot, one "
                     + "partition after the other. Keys that exist all the time are exported exactly once.",
             "A collection has one or more rows with its type, the offset of the row's first element, and an array "
-                    + "of elements as the value. Each collection is read as of one later point in time. With "
-                    + "--consistency eventual, a large one is read in pages while it may change.",
+                    + "of elements as the value. Each collection is read as of one later point in time. A large "
+                    + "one is read from its primary, also with --consistency eventual.",
             "If the table has had transactions across partitions, the export has all or nothing of each. It then "
                     + "first copies the whole table into the directory FILE.aitta-copy, or into Java's temporary directory. "
                     + "--tag and --consistency eventual do without that.",
@@ -301,7 +301,7 @@ final class ExportCommand extends CliCommand {
         return new TableRows(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor),
                 command -> table.execute(command).await(),
-                reads.isEventual() ? Optional.empty() : Optional.of(snapshots));
+                snapshots);
     }
 
     @SuppressWarnings("try")

@@ -26,7 +26,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -237,7 +236,7 @@ class TransferCommandsTest extends SingleNodeFixture {
                     changeOnce.get();
                     return reply;
                 },
-                Optional.of(snapshots));
+                snapshots);
         var rows = new ArrayList<Row>();
         Pump.Sink<Object> sink = (origin, row) -> CompletableFuture.completedStage(rows.add(row));
 

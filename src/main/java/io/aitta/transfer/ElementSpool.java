@@ -19,7 +19,7 @@ import java.util.function.Consumer;
  * appends its elements to a temporary file, as one block. Memory then has only the position of each block: 4 MB for a
  * list of 1 TB. The sections throw {@link UncheckedIOException} if the file fails. Not thread-safe.
  */
-final class ElementSpool implements AutoCloseable {
+public final class ElementSpool implements AutoCloseable {
     /** The size of a {@link Block} in memory, with its reference. */
     private static final int BLOCK_HEAP_BYTES = 32;
 
@@ -36,7 +36,7 @@ final class ElementSpool implements AutoCloseable {
     private long blockCount;
 
     /** @param maxBufferedBytes counted by {@link Element#bytes}. The smallest elements take seven times that in the heap */
-    ElementSpool(Path path, long maxBufferedBytes) throws IOException {
+    public ElementSpool(Path path, long maxBufferedBytes) throws IOException {
         this.maxBufferedBytes = maxBufferedBytes;
         file = FileChannel.open(
                 path,
@@ -46,7 +46,7 @@ final class ElementSpool implements AutoCloseable {
                 StandardOpenOption.DELETE_ON_CLOSE);
     }
 
-    Section newSection() {
+    public Section newSection() {
         return new Spooled();
     }
 
@@ -56,7 +56,7 @@ final class ElementSpool implements AutoCloseable {
     }
 
     /** Frees the space of all sections, which must not be used again. */
-    void clear() throws IOException {
+    public void clear() throws IOException {
         if (fileBytes > 0) {
             file.truncate(0);
         }
@@ -91,7 +91,7 @@ final class ElementSpool implements AutoCloseable {
         var bytes = ByteBuffer.allocate(block.bytes);
         while (bytes.hasRemaining()) {
             if (file.read(bytes, block.position + bytes.position()) < 0) {
-                throw new EOFException("the temporary file of the export is truncated");
+                throw new EOFException("the temporary file is truncated");
             }
         }
         bytes.flip();

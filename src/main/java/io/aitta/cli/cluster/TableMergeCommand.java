@@ -75,7 +75,7 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
                 .setMode(LoadMode.LOAD_MODE_MERGE)
                 .setReplacesEpoch(old.getCreatedEpoch())
                 .setDescription("merge")
-                .setSource("merge")
+                .setSource(TableLoader.MERGE_SOURCE)
                 .build();
         var loader = TableLoader.begin(
                 LoadTarget.of(client()), request, new LoadDisplay(progress, this::warn), () -> isStopped);

@@ -1,5 +1,6 @@
 package io.aitta.cli.keys;
 
+import com.google.common.base.Suppliers;
 import com.google.common.io.CountingInputStream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
@@ -26,6 +27,7 @@ import io.aitta.transfer.FileRows;
 import io.aitta.transfer.ImportResult;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.Pump.Failure;
+import io.aitta.transfer.Row;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.load.ImportSink;
@@ -53,6 +55,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -354,6 +357,7 @@ final class ImportCommand extends CliCommand {
     private final class FromRedis implements LiveImport.Target {
         private final RedisAddress address;
         private final Path file;
+        private final Supplier<TableImport> followed = Suppliers.memoize(() -> tables(this::tableOf, 0));
         private long bytes;
 
         FromRedis() {
@@ -387,8 +391,8 @@ final class ImportCommand extends CliCommand {
         }
 
         private ImportResult copy() throws IOException {
-            try (var source = new RedisRows(address)) {
-                source.caveat().ifPresent(this::warn);
+            try (var source = new RedisRows(address, temporary)) {
+                source.caveats().forEach(this::warn);
                 requireNoIndexes();
                 String into = tableOf(address.database().orElse(0)) + " of cluster "
                         + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
@@ -515,6 +519,11 @@ final class ImportCommand extends CliCommand {
         @Override
         public void failed(int database, ByteString key, String problem) {
             warn("database " + database + ", key '" + TextFormat.escapeBytes(key) + "': " + problem);
+        }
+
+        @Override
+        public void copied(int database, Row row) {
+            followed.get().warnIfLargeBitmap(database, row);
         }
 
         @Override

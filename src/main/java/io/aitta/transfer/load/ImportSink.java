@@ -64,6 +64,7 @@ public final class ImportSink<O> implements Pump.Sink<O> {
                 writers.put(database, tables.writerOf(table, createsTables));
             }
         }
+        tables.warnIfLargeBitmap(database, row);
         return staged == null ? requireNonNull(writers.get(database)).write(origin, row) : stage(staged, origin, row);
     }
 

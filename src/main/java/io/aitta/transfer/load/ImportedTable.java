@@ -1,5 +1,6 @@
 package io.aitta.transfer.load;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
@@ -8,10 +9,12 @@ import io.aitta.client.Consistency;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
+import io.aitta.common.Backoff;
 import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DescribeLoadResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KeyLimits;
@@ -24,16 +27,31 @@ import io.aitta.transfer.IndexDefinitions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.DoubleConsumer;
 
-/** What an import asks of the cluster about one table. Methods throw {@link AittaException} or {@link LoadException}. */
+/**
+ * What an import asks of the cluster about one table. Methods throw {@link AittaException} or {@link LoadException}.
+ *
+ * <p>The load of a killed import looks like that of a running one, so an import may cancel the load of another, which then writes its
+ * keys instead. An operator's cancellation must stop an import, though. To tell the two apart, an import cancels a load only if the
+ * table has keys, or just before it begins its own load or creates the table.
+ */
 final class ImportedTable {
-    /** Marks the loads of imports, which a later import may cancel: a running import then writes its keys instead. */
+    /** Marks the loads of imports. */
     private static final String SOURCE_PREFIX = "imported keys ";
+
+    /** How long another import may take from the cancellation of a load to its next request. */
+    private static final Duration SUCCESSOR_TIMEOUT = Duration.ofSeconds(20);
+
+    private static final Backoff POLL_MILLIS = new Backoff(20, 1_000);
+
+    /** Each conflict is with the load of another import, and a Redis Cluster has at most this many shards. */
+    private static final int MAX_CREATE_ATTEMPTS = 1_000;
 
     /** For a command that may not ask for the limits. */
     private static final KeyLimits HIGHEST_LIMITS = KeyLimits.newBuilder()
@@ -56,6 +74,12 @@ final class ImportedTable {
     private final LoadTarget loads;
     private final Access access;
     private final long accessNanos;
+
+    /** The table's generation when the load or the writes began; 0 if there was no table. */
+    private long generation;
+
+    /** The generation that this import loads; 0 before {@link #begin}. */
+    private long ownLoad;
 
     ImportedTable(AittaClient client, String name, Duration timeout) {
         this.client = client;
@@ -94,12 +118,25 @@ final class ImportedTable {
 
     /** Changes when the table is replaced. */
     String identity() {
-        return name + "@" + find().map(Table::getCreatedEpoch).orElse(0L) + " of "
-                + topology().getClusterId();
+        return name + "@" + currentGeneration() + " of " + topology().getClusterId();
+    }
+
+    private long currentGeneration() {
+        return find().map(Table::getCreatedEpoch).orElse(0L);
     }
 
     KeyLimits limits() {
         return access.limits;
+    }
+
+    /** The length above which a string is stored as a large bitmap; empty if the command may not ask for the limits. */
+    OptionalInt bitmapThreshold() {
+        if (access.obstacle.isPresent()) {
+            return OptionalInt.empty();
+        }
+        int maxBitmap = access.limits.getBitmapBytes();
+        boolean allowsNone = maxBitmap > 0 && maxBitmap <= access.limits.getValueBytes();
+        return OptionalInt.of(allowsNone ? Integer.MAX_VALUE : access.limits.getValueBytes());
     }
 
     /** The cluster's time, in Unix milliseconds. */
@@ -117,14 +154,23 @@ final class ImportedTable {
                     + access.obstacle.get());
             return false;
         }
-        var described = loads.describe(name);
-        if (described.hasLoad() && !isImport(described.getLoad())) {
-            throw new LoadException("table '" + name + "' has an unfinished "
-                    + described.getLoad().getDescription()
-                    + ". If that command is no longer running, remove its data with 'aitta table cancel-load " + name
-                    + "'");
-        }
+        unfinishedLoad().filter(load -> !isImport(load.getTable())).ifPresent(this::rejectBecauseOf);
         return true;
+    }
+
+    /** Also empty if the command may not ask. */
+    private Optional<TableLoad> unfinishedLoad() {
+        return access.obstacle.isPresent()
+                ? Optional.empty()
+                : Optional.of(loads.describe(name))
+                        .filter(DescribeLoadResponse::hasLoad)
+                        .map(DescribeLoadResponse::getLoad);
+    }
+
+    private void rejectBecauseOf(TableLoad load) {
+        throw new LoadException("table '" + name + "' has an unfinished " + load.getDescription()
+                + ". If that command is no longer running, remove its data with 'aitta table cancel-load " + name
+                + "'");
     }
 
     private boolean hasKeys() {
@@ -135,9 +181,18 @@ final class ImportedTable {
             if (failure.reason() != ErrorReason.TABLE_PAUSED) {
                 throw failure;
             }
-            cancelImportsExcept("");
+            unfinishedLoad().filter(load -> isImport(load.getTable())).ifPresent(this::unseal);
             return scanFindsKey();
         }
+    }
+
+    /** Resumes a load, which aborts its switch. If its import is only slow, it tries the switch again. */
+    private void unseal(TableLoad load) {
+        var resume = request("", 0).toBuilder()
+                .setSource(load.getTable().getLoadSource())
+                // No table has this epoch, so no new load begins if that one has just ended.
+                .setReplacesEpoch(Long.MAX_VALUE);
+        unlessRejected(ErrorReason.LOAD_CONFLICT, () -> loads.begin(resume.build()));
     }
 
     private boolean scanFindsKey() {
@@ -149,24 +204,41 @@ final class ImportedTable {
         return !page.entries().isEmpty();
     }
 
-    /** Whether a load has failed because clients or another import are filling the table too. */
-    boolean isOvertaken(AittaException failure) {
+    /**
+     * Whether a load has failed because clients or another import are filling the table too.
+     *
+     * @param hadBegun false if the cluster has rejected the beginning of the load
+     */
+    boolean isOvertaken(AittaException failure, boolean hadBegun) {
         return failure.reason() == ErrorReason.TABLE_NOT_EMPTY
-                || failure.reason() == ErrorReason.LOAD_CONFLICT
-                        && (isImport(loads.describe(name).getLoad()) || hasKeys());
+                || failure.reason() == ErrorReason.LOAD_CONFLICT && (!hadBegun || awaitSuccessor());
     }
 
-    private static boolean isImport(TableLoad load) {
-        return load.getTable().getLoadSource().startsWith(SOURCE_PREFIX);
+    /** Whether another import shows itself after this one's load has ended. If none does, an operator or the cluster has ended it. */
+    private boolean awaitSuccessor() {
+        long startNanos = System.nanoTime();
+        for (int polls = 0; System.nanoTime() - startNanos < SUCCESSOR_TIMEOUT.toNanos(); polls++) {
+            // A node may still show this import's own load.
+            var other = unfinishedLoad().map(TableLoad::getTable).filter(load -> load.getCreatedEpoch() != ownLoad);
+            if (other.isPresent()) {
+                return isImport(other.get());
+            } else if (find().filter(now -> now.getCreatedEpoch() != generation).isPresent() || hasKeys()) {
+                return true;
+            }
+            Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(POLL_MILLIS.delay(polls)));
+        }
+        return false;
+    }
+
+    private static boolean isImport(Table generation) {
+        return generation.getLoadSource().startsWith(SOURCE_PREFIX);
     }
 
     private void cancelImportsExcept(String source) {
-        var load = access.obstacle.isPresent()
-                ? TableLoad.getDefaultInstance()
-                : loads.describe(name).getLoad();
-        if (isImport(load) && !load.getTable().getLoadSource().equals(SOURCE_PREFIX + source)) {
-            cancel(load);
-        }
+        unfinishedLoad()
+                .filter(load -> isImport(load.getTable()))
+                .filter(load -> !load.getTable().getLoadSource().equals(SOURCE_PREFIX + source))
+                .ifPresent(this::cancel);
     }
 
     /** Does nothing if the load has just been completed. */
@@ -188,8 +260,12 @@ final class ImportedTable {
 
     /** Resumes the load with this source, or replaces that of another import. */
     TableLoader begin(String source, long bytes, TableLoader.Listener listener, BooleanSupplier isStopped) {
+        var request = request(source, bytes);
+        generation = request.getReplacesEpoch();
         cancelImportsExcept(source);
-        return TableLoader.begin(loads, request(source, bytes), listener, isStopped);
+        var loader = TableLoader.begin(loads, request, listener, isStopped);
+        ownLoad = loader.load().getTable().getCreatedEpoch();
+        return loader;
     }
 
     private BeginLoadRequest request(String source, long bytes) {
@@ -222,13 +298,52 @@ final class ImportedTable {
         IndexDefinitions.awaitBuilt(table, indexes, progress);
     }
 
-    /** Prepares the table for ordinary writes, after which the load of an import could never be finished. */
+    /** Prepares the table for ordinary writes. {@link #confirmWrites} must follow them. */
     AittaTable openForWrites(boolean creates) {
-        cancelImportsExcept("");
-        if (creates && find().isEmpty()) {
-            unlessRejected(ErrorReason.TABLE_EXISTS, () -> client.admin().createTable(definition()));
+        settleLoad();
+        for (int attempt = 1; creates && find().isEmpty(); attempt++) {
+            try {
+                // A load reserves the name of its table.
+                cancelImportsExcept("");
+                unlessRejected(ErrorReason.TABLE_EXISTS, () -> client.admin().createTable(definition()));
+                break;
+            } catch (AittaException failure) {
+                if (failure.reason() != ErrorReason.LOAD_CONFLICT
+                        || access.obstacle.isPresent()
+                        || attempt == MAX_CREATE_ATTEMPTS) {
+                    throw failure;
+                }
+                settleLoad();
+            }
         }
+        generation = currentGeneration();
         return table;
+    }
+
+    /** Rejects a load that would discard the written keys. Cancels that of an import if it can never be finished. */
+    private void settleLoad() {
+        unfinishedLoad().ifPresent(load -> {
+            if (isImport(load.getTable())) {
+                if (hasKeys()) {
+                    cancel(load);
+                }
+            } else if (load.getMode() != LoadMode.LOAD_MODE_MERGE) {
+                rejectBecauseOf(load);
+            }
+        });
+    }
+
+    /** Throws unless the written keys are still in the table. An import replaces only an empty table, and a merge keeps all keys. */
+    void confirmWrites() {
+        settleLoad();
+        var now = find().orElse(Table.getDefaultInstance());
+        if (generation != 0
+                && now.getCreatedEpoch() != generation
+                && !isImport(now)
+                && !now.getLoadSource().equals(TableLoader.MERGE_SOURCE)) {
+            throw new LoadException("table '" + name + "' was restored or dropped during the import, so it lacks"
+                    + " the keys that were written before; start again without --resume");
+        }
     }
 
     private static void unlessRejected(ErrorReason harmless, Runnable request) {

@@ -124,7 +124,7 @@ final class StagedTable implements KeyLoad.Omissions {
     }
 
     private void fallBack(AittaException failure) {
-        if (!table.isOvertaken(failure)) {
+        if (!table.isOvertaken(failure, loader != null)) {
             throw failure;
         }
         listener.ofLoads()

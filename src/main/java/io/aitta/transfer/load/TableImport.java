@@ -5,15 +5,23 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Maps;
 import io.aitta.client.AittaClient;
 import io.aitta.kv.rdb.RdbFile;
+import io.aitta.kv.types.StringParts;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
+import io.aitta.transfer.Row;
 import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.Totals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -70,6 +78,15 @@ public final class TableImport implements AutoCloseable {
     private final long estimatedBytes;
     private final SortedMap<Integer, StagedTable> staged = new TreeMap<>();
 
+    /** The tables that get ordinary writes. */
+    private final List<ImportedTable> written = new ArrayList<>();
+
+    /** By database, {@link ImportedTable#bitmapThreshold}. Only asked for when a string comes in parts. */
+    private final Map<Integer, OptionalInt> bitmapThresholds = new HashMap<>();
+
+    /** The database and key of the last string that was named as a large bitmap. */
+    private String lastBitmap = "";
+
     /** The only table whose keys may be in memory. */
     private @Nullable StagedTable current;
 
@@ -108,7 +125,38 @@ public final class TableImport implements AutoCloseable {
     }
 
     RowWriter writerOf(ImportedTable table, boolean creates) {
+        written.add(table);
         return new RowWriter(table.openForWrites(creates), options.ifAbsent, options.resumes);
+    }
+
+    /**
+     * Names a string that exceeds the size limit of values. Redis does not tell a bitmap from any other string, so the string is
+     * stored as a large bitmap, which an application that uses GET may be unable to read.
+     */
+    public void warnIfLargeBitmap(int database, Row row) {
+        if (row.type() != ValueType.VALUE_TYPE_STRING || row.isString()) {
+            return;
+        }
+        var limit = bitmapThresholds.computeIfAbsent(
+                database, first -> open(database).bitmapThreshold());
+        long length = row.elements().stream()
+                .filter(StringParts::isPart)
+                .mapToLong(StringParts::endOf)
+                .max()
+                .orElse(0);
+        String key = RdbFile.describe(database, row.key());
+        if (length > limit.orElse(0) && !key.equals(lastBitmap)) {
+            lastBitmap = key;
+            String excess = limit.isPresent()
+                    ? String.format(
+                            Locale.ROOT, "exceeds the size limit of values, %,d bytes, so it is", limit.getAsInt())
+                    : "may exceed the size limit of values, and is then";
+            listener.ofLoads()
+                    .warn(key + ": the string " + excess
+                            + " stored as a large bitmap. GETRANGE and the bit commands can"
+                            + " read it, but GET fails above aitta.limits.request-bytes. If the application needs GET,"
+                            + " raise the limits (docs/reference/redis-commands.md#size-limits), and import it again");
+        }
     }
 
     /** The table to which the next keys are added; null if it is not staged. */
@@ -182,6 +230,7 @@ public final class TableImport implements AutoCloseable {
                             table.isForLoad() ? table.loadedKeys() : write(List.of(table), source, Optional.empty()));
                 }
             }
+            written.forEach(ImportedTable::confirmWrites);
             staged.values().forEach(table -> table.awaitIndexes(() -> isStopped));
             return totals;
         } catch (BadInput failure) {

@@ -42,6 +42,9 @@ import java.util.function.ObjIntConsumer;
  * <p>Methods block, and throw {@link AittaException} or {@link LoadException}. For one thread.
  */
 public final class TableLoader {
+    /** The source of every merge. */
+    public static final String MERGE_SOURCE = "merge";
+
     /** How long a request is repeated while the cluster is unavailable. That covers the restart of a node. */
     private static final Duration RETRY_TIME = Duration.ofMinutes(5);
 

@@ -93,7 +93,7 @@ final class ComparedRedis implements AutoCloseable {
     private static KeySummary read(RedisSource primary, RedisSource.Key key, long expiryTime, long horizonMillis) {
         var value = new KeySummary.Builder(horizonMillis);
         try {
-            primary.read(key, false, row -> row.elements().forEach(element -> value.add(row.type(), element)));
+            RedisSource.typeOf(key).ifPresent(type -> primary.read(key, type, element -> value.add(type, element)));
             return value.build(expiryTime);
         } catch (JedisDataException e) {
             return new KeySummary.Unreadable(Exceptions.messageOf(e));

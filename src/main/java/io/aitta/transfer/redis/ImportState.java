@@ -95,10 +95,10 @@ final class ImportState implements Closeable {
     final boolean isCluster;
     final String run;
     final List<FollowedPrimary> primaries = new ArrayList<>();
+    final LiveImport.Target target;
 
     private final ImportHost host;
     private final RedisAddress address;
-    private final LiveImport.Target target;
     private final boolean skipsFailures;
     private final String what;
     private final int ownSource;
@@ -161,10 +161,12 @@ final class ImportState implements Closeable {
 
     /** Must be called before each link is opened, because a failover or CONFIG SET changes the effects. */
     void warnOfEffectsOn(RedisAddress server, RedisInfo info) {
-        for (String effect : ReplicationLink.effectsOn(info)) {
-            if (warnings.add(server + " " + effect)) {
-                target.warn(server + " " + effect);
-            }
+        ReplicationLink.effectsOn(info).forEach(effect -> warnOnce(server + " " + effect));
+    }
+
+    void warnOnce(String sentence) {
+        if (warnings.add(sentence)) {
+            target.warn(sentence);
         }
     }
 

@@ -9,6 +9,7 @@ import io.aitta.client.AittaTable;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.transfer.ImportResult;
+import io.aitta.transfer.Row;
 import io.aitta.transfer.load.LoadTarget;
 import io.aitta.transfer.load.TableLoader;
 import io.aitta.transfer.redis.ImportState.Progress;
@@ -62,6 +63,9 @@ public final class LiveImport {
 
         /** Reports a key that is missing from the table, or incomplete. */
         void failed(int database, ByteString key, String problem);
+
+        /** Sees each row of a snapshot that is copied. */
+        default void copied(int database, Row row) {}
 
         void progressed(long keys, long bytes, long totalKeys);
 

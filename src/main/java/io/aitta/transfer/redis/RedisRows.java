@@ -1,6 +1,7 @@
 package io.aitta.transfer.redis;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Sets;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
@@ -10,6 +11,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
@@ -23,11 +26,14 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
     public record Key(int database, ByteString name) {}
 
     private final RedisAddress address;
+    private final Path directory;
     private final RedisSource redis;
     private long totalKeys;
 
-    public RedisRows(RedisAddress address) throws IOException {
+    /** @param directory holds one large key at a time */
+    public RedisRows(RedisAddress address, Path directory) throws IOException {
         this.address = address;
+        this.directory = directory;
         try {
             redis = new RedisSource(address);
         } catch (JedisException e) {
@@ -51,17 +57,27 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
         }
     }
 
-    /** Says why the server may have only a part of the application's keys; empty if nothing suggests that. */
-    public Optional<String> caveat() throws IOException {
+    /** Says what the import leaves out, and why the server may have only a part of the application's keys. */
+    public List<String> caveats() throws IOException {
         try {
+            var caveats = new ArrayList<String>();
             if (redis.info("cluster", "cluster_enabled").equals(Optional.of("1"))) {
-                return Optional.of(address + " is a node of a Redis Cluster, and only its own keys are copied; import"
+                caveats.add(address + " is a node of a Redis Cluster, and only its own keys are copied; import"
                         + " each primary, or use --follow, which takes them all");
             }
-            return redis.info("replication", "master_link_status")
-                    .filter(status -> !status.equals("up"))
-                    .map(down -> address + " is a replica that is not connected to its primary, so its keys may be"
-                            + " outdated or incomplete; import from the primary, unless that is lost");
+            if (!redis.info("replication", "master_link_status").orElse("up").equals("up")) {
+                caveats.add(address + " is a replica that is not connected to its primary, so its keys may be"
+                        + " outdated or incomplete; import from the primary, unless that is lost");
+            }
+            if (!redis.info("memory", "number_of_functions").orElse("0").equals("0")) {
+                caveats.add(address + " has functions, which are not copied; turn them into scripts");
+            }
+            var others = Sets.filter(redis.allDatabases().keySet(), database -> !address.includes(database));
+            if (!others.isEmpty()) {
+                caveats.add("the databases " + others + " have keys too, which are not copied; a URL without a"
+                        + " database takes them all");
+            }
+            return caveats;
         } catch (JedisException e) {
             throw failure(e);
         }
@@ -101,13 +117,15 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
 
     private void read(int database, String from, Pump<Key> pump) throws IOException {
         redis.select(database);
+        var reads = new AtomicReads(redis, directory, pump::checkStopped);
         String cursor = from;
         do {
             var page = redis.scan(cursor);
+            var small = reads.smallCollections(page.keys());
             for (var key : page.keys()) {
                 var origin = new Key(database, key.name());
                 try {
-                    redis.read(key, row -> pump.write(origin, row));
+                    reads.read(key, small.contains(key.name()), row -> pump.write(origin, row));
                 } catch (JedisDataException e) {
                     pump.invalid(origin, Exceptions.messageOf(e));
                 }

@@ -1,9 +1,9 @@
 package io.aitta.transfer.redis;
 
 import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
-import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.stream.IdempotentIds;
@@ -11,20 +11,19 @@ import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.types.ArrayValue;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.StringParts;
-import io.aitta.transfer.Row;
-import io.aitta.transfer.RowSplitter;
+import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.Protocol;
@@ -35,33 +34,39 @@ import redis.clients.jedis.util.IOUtils;
 
 /**
  * Reads the keys of a live Redis with ordinary commands, in pages, so that neither side needs memory or time for a whole
- * collection. Methods throw Jedis's exceptions. Not thread-safe.
+ * collection. A key may change between its pages: see {@link AtomicReads}. Methods throw Jedis's exceptions. Not thread-safe.
  */
 final class RedisSource implements AutoCloseable {
     static final String START = "0";
 
     private static final int PAGE_KEYS = 1_000;
     private static final int PAGE_ELEMENTS = 128;
-    private static final int PREFETCHED_BYTES = 16 << 10;
+    static final int PREFETCHED_BYTES = 16 << 10;
 
     /** A string up to this size is read with one command, so that it is consistent even if it is overwritten meanwhile. */
-    private static final int MAX_GET_BYTES = 64 << 20;
+    static final int MAX_GET_BYTES = 64 << 20;
 
-    private static final int MAX_DUMPED_BYTES = 8 << 20;
     private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)");
 
     // Replies of PTTL and HPEXPIRETIME.
-    private static final long NEVER_EXPIRES = -1;
-    private static final long MISSING = -2;
+    static final long NEVER_EXPIRES = -1;
+    static final long MISSING = -2;
 
     /** A RESP2 reply as Jedis returns it: bytes, a number, a list, null or an error. */
-    private record Reply(@Nullable Object value) {
+    record Reply(@Nullable Object value) {
         List<Reply> list() {
             return ((List<?>) notNil()).stream().map(Reply::new).toList();
         }
 
         List<ByteString> strings() {
             return list().stream().map(Reply::bytes).toList();
+        }
+
+        /** All strings and numbers in nested lists. */
+        Stream<ByteString> flattened() {
+            return value instanceof List<?>
+                    ? list().stream().flatMap(Reply::flattened)
+                    : Stream.of(value == null ? ByteString.EMPTY : bytes());
         }
 
         ByteString bytes() {
@@ -103,9 +108,15 @@ final class RedisSource implements AutoCloseable {
 
     /**
      * A key with the replies that were prefetched for it: its type, the beginning of its value if it is a string, and
-     * its time to live as of {@code readNanos}.
+     * its time to live before and after these were read. The latter is as of {@code readNanos}.
      */
-    record Key(ByteString name, Reply type, Reply head, Reply millis, long readNanos) {}
+    record Key(ByteString name, Reply millisBefore, Reply type, Reply head, Reply millis, long readNanos) {
+        /** The time to live by now, as PTTL would reply. */
+        long remainingMillis() {
+            long then = millis.number();
+            return then < 0 ? then : Math.max(0, then - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - readNanos));
+        }
+    }
 
     /**
      * One page of SCAN.
@@ -119,6 +130,7 @@ final class RedisSource implements AutoCloseable {
     private final String runId;
     private Connection connection;
     private int selected;
+    private long reconnects;
 
     /** Whether the server may have hash fields that expire. False once it has turned out to be older than Redis 7.4. */
     private boolean mayExpireFields = true;
@@ -144,6 +156,11 @@ final class RedisSource implements AutoCloseable {
         return runId;
     }
 
+    /** How often the connection was replaced, which ends a WATCH. */
+    long reconnects() {
+        return reconnects;
+    }
+
     Optional<String> info(String section, String field) {
         return infoField(call("INFO", section), field);
     }
@@ -158,11 +175,14 @@ final class RedisSource implements AutoCloseable {
 
     /** The number of keys in each database that the address includes. Empty databases are left out. */
     SortedMap<Integer, Long> databases() {
+        return Maps.filterKeys(allDatabases(), address::includes);
+    }
+
+    SortedMap<Integer, Long> allDatabases() {
         var sizes = new TreeMap<Integer, Long>();
         DATABASE.matcher(call("INFO", "keyspace").text())
                 .results()
                 .forEach(line -> sizes.put(Integer.valueOf(line.group(1)), Long.valueOf(line.group(2))));
-        sizes.keySet().removeIf(database -> !address.includes(database));
         return sizes;
     }
 
@@ -186,64 +206,65 @@ final class RedisSource implements AutoCloseable {
 
     /** Runs a command that replies with a number for each key, in one pipeline. */
     List<Long> numbers(String command, List<ByteString> names) {
+        return pipeline(Lists.transform(names, name -> Element.of(command, name))).stream()
+                .map(Reply::number)
+                .toList();
+    }
+
+    /** Sends several commands at once. An error is returned as the command's reply, and not thrown. */
+    List<Reply> pipeline(List<Element> commands) {
         reconnectIfClosed();
-        names.forEach(name -> send(command, name));
-        return new Reply(connection.getMany(names.size()))
-                .list().stream().map(Reply::number).toList();
+        commands.forEach(command -> send(command.text(0), command.from(1).toArray()));
+        return new Reply(connection.getMany(commands.size())).list();
     }
 
     List<Key> prefetch(List<ByteString> names) {
         reconnectIfClosed();
         for (ByteString name : names) {
+            send("PTTL", name);
             send("TYPE", name);
             send("GETRANGE", name, 0, PREFETCHED_BYTES);
             send("PTTL", name);
         }
         var keys = new ArrayList<Key>();
         for (ByteString name : names) {
-            var replies = new Reply(connection.getMany(3)).list();
-            keys.add(new Key(name, replies.get(0), replies.get(1), replies.get(2), System.nanoTime()));
+            var replies = new Reply(connection.getMany(4)).list();
+            keys.add(new Key(name, replies.get(0), replies.get(1), replies.get(2), replies.get(3), System.nanoTime()));
         }
         return keys;
     }
 
-    /**
-     * Reads a key and passes its rows to {@code rows}. Does nothing if the key has been deleted or has expired since
-     * the scan.
-     *
-     * @throws JedisDataException if this key cannot be copied
-     */
-    void read(Key key, Consumer<Row> rows) {
-        read(key, true, rows);
+    /** The type of a prefetched key; empty if the key has been deleted or has expired since the scan. */
+    static Optional<ValueType> typeOf(Key key) {
+        long millis = key.remainingMillis();
+        String name = key.type.text();
+        if (name.equals("none") || millis != NEVER_EXPIRES && millis <= 0) {
+            return Optional.empty();
+        }
+        return Optional.of(ValueTypes.named(name)
+                .orElseThrow(() -> new JedisDataException("the type " + name + " is not supported")));
     }
 
-    /** @param withIdempotency whether to include the idempotent ids of a stream, which only a small stream allows */
-    void read(Key key, boolean withIdempotency, Consumer<Row> rows) {
-        long millis = key.millis.number();
-        long left = millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - key.readNanos);
-        String typeName = key.type.text();
-        if (typeName.equals("none") || millis != NEVER_EXPIRES && left <= 0) {
-            return;
-        }
-        var type = ValueTypes.named(typeName)
-                .orElseThrow(() -> new JedisDataException("the type " + typeName + " is not supported"));
-        var out = new RowSplitter(
-                key.name, type, millis == NEVER_EXPIRES ? OptionalLong.empty() : OptionalLong.of(left), rows);
+    /**
+     * Reads the elements of a key, without the idempotency of a stream.
+     *
+     * @throws JedisDataException if this key cannot be read
+     */
+    void read(Key key, ValueType type, Consumer<Element> out) {
         switch (type) {
             case VALUE_TYPE_HASH ->
                 scanPages("HSCAN", key.name, items -> addFields(key.name, Lists.partition(items, 2), out));
             case VALUE_TYPE_SET -> scanElements("SSCAN", key.name, 1, out);
             case VALUE_TYPE_SORTED_SET -> scanElements("ZSCAN", key.name, 2, out);
             case VALUE_TYPE_LIST -> readList(key.name, out);
-            case VALUE_TYPE_STREAM -> readStream(key.name, withIdempotency, out);
+            case VALUE_TYPE_STREAM -> readStream(key.name, out);
             case VALUE_TYPE_ARRAY -> readArray(key.name, out);
             case VALUE_TYPE_JSON -> readDocument(key.name, out);
             default -> readString(key, out);
         }
-        out.flush();
     }
 
-    private void readString(Key key, RowSplitter out) {
+    private void readString(Key key, Consumer<Element> out) {
         var value = key.head;
         if (value.bytes().size() > PREFETCHED_BYTES) {
             long size = call("STRLEN", key.name).number();
@@ -252,25 +273,25 @@ final class RedisSource implements AutoCloseable {
             } else if (size > MAX_GET_BYTES) {
                 StringParts.read((int) size, (offset, count) -> call("GETRANGE", key.name, offset, offset + count - 1)
                                 .bytes())
-                        .forEach(out::add);
+                        .forEach(out);
                 return;
             }
             value = call("GET", key.name);
         }
         if (value.value != null) {
-            StringParts.of(value.bytes()).forEach(out::add);
+            StringParts.of(value.bytes()).forEach(out);
         }
     }
 
-    private void readDocument(ByteString key, RowSplitter out) {
+    private void readDocument(ByteString key, Consumer<Element> out) {
         var text = call("JSON.GET", key);
         if (text.value != null) {
-            out.add(Element.of(text.bytes()));
+            out.accept(Element.of(text.bytes()));
         }
     }
 
-    private void scanElements(String command, ByteString key, int width, RowSplitter out) {
-        scanPages(command, key, page -> Lists.partition(page, width).forEach(items -> out.add(new Element(items))));
+    private void scanElements(String command, ByteString key, int width, Consumer<Element> out) {
+        scanPages(command, key, page -> Lists.partition(page, width).forEach(items -> out.accept(new Element(items))));
     }
 
     private void scanPages(String command, ByteString key, Consumer<List<ByteString>> pages) {
@@ -282,12 +303,12 @@ final class RedisSource implements AutoCloseable {
         } while (!cursor.equals(START));
     }
 
-    private void addFields(ByteString key, List<List<ByteString>> fields, RowSplitter out) {
+    private void addFields(ByteString key, List<List<ByteString>> fields, Consumer<Element> out) {
         var times = expiryTimes(key, Lists.transform(fields, field -> field.get(0)));
         for (int i = 0; i < fields.size(); i++) {
             long millis = times.get(i);
             if (millis != MISSING) {
-                out.add(Element.field(
+                out.accept(Element.field(
                         fields.get(i).get(0), fields.get(i).get(1), millis == NEVER_EXPIRES ? 0 : millis));
             }
         }
@@ -309,91 +330,72 @@ final class RedisSource implements AutoCloseable {
         return Collections.nCopies(names.size(), NEVER_EXPIRES);
     }
 
-    private void readList(ByteString key, RowSplitter out) {
+    private void readList(ByteString key, Consumer<Element> out) {
         for (long from = 0, found = PAGE_ELEMENTS; found == PAGE_ELEMENTS; from += found) {
             var items = call("LRANGE", key, from, from + PAGE_ELEMENTS - 1).strings();
-            items.forEach(item -> out.add(Element.of(item)));
+            items.forEach(item -> out.accept(Element.of(item)));
             found = items.size();
         }
     }
 
-    private void readArray(ByteString key, RowSplitter out) {
+    private void readArray(ByteString key, Consumer<Element> out) {
         String last = Long.toUnsignedString(ArrayValue.MAX_INDEX);
         for (long from = 0, found = PAGE_ELEMENTS; found == PAGE_ELEMENTS && from != ArrayValue.MAX_INDEX + 1; ) {
             var page = call("ARSCAN", key, Long.toUnsignedString(from), last, "LIMIT", PAGE_ELEMENTS)
                     .list();
             for (var pair : Lists.transform(page, Reply::list)) {
-                out.add(Element.of(pair.get(0).bytes(), pair.get(1).bytes()));
+                out.accept(Element.of(pair.get(0).bytes(), pair.get(1).bytes()));
                 from = Long.parseUnsignedLong(pair.get(0).text()) + 1;
             }
             found = page.size();
         }
         var next = call("ARNEXT", key);
         ArrayValue.nextElement(next.value == null ? ArrayValue.MAX_INDEX + 1 : Long.parseUnsignedLong(next.text()))
-                .ifPresent(out::add);
+                .ifPresent(out);
     }
 
-    /**
-     * Reads a stream with its consumer groups. The groups' positions are read first, so that entries which Redis
-     * delivers during the copy are delivered again after the import, instead of being lost.
-     */
-    private void readStream(ByteString key, boolean withIdempotency, RowSplitter out) {
+    private void readStream(ByteString key, Consumer<Element> out) {
         var groups = call("XINFO", "GROUPS", key).list();
-        List<Element> idempotency = withIdempotency ? readIdempotency(key) : List.of();
         forEachById(
                 from -> call("XRANGE", key, from, "+", "COUNT", PAGE_ELEMENTS),
-                entry -> out.add(Element.of("entry", entry.get(0).bytes())
+                entry -> out.accept(Element.of("entry", entry.get(0).bytes())
                         .and(entry.get(1).strings())));
         var stream = call("XINFO", "STREAM", key);
-        out.add(Element.of(
+        out.accept(Element.of(
                 "state",
                 stream.field("last-generated-id", "0-0").text(),
                 stream.field("entries-added", stream.field("length", 0).number())
                         .number(),
                 stream.field("max-deleted-entry-id", "0-0").text()));
-        idempotency.forEach(out::add);
         groups.forEach(group -> readGroup(key, group, out));
     }
 
-    /**
-     * Reads a stream's idempotency settings and ids. Only DUMP shows the ids. DUMP blocks Redis, so a stream that has
-     * such ids must be small.
-     */
-    private List<Element> readIdempotency(ByteString key) {
+    /** Reads a stream's idempotency settings. Only DUMP shows the ids themselves, so this fails if the stream has any. */
+    Optional<Element> readIdempotency(ByteString key) {
         var stream = call("XINFO", "STREAM", key);
-        if (stream.field("iids-tracked", 0).number() == 0) {
-            var settings = Element.of(
-                    "idempotency",
-                    stream.field("idmp-duration", IdempotentIds.DEFAULT_SECONDS).number(),
-                    stream.field("idmp-maxsize", IdempotentIds.DEFAULT_PER_PRODUCER)
-                            .number(),
-                    stream.field("iids-added", 0).number(),
-                    stream.field("iids-duplicates", 0).number());
-            return settings.equals(StreamElements.NO_IDEMPOTENCY) ? List.of() : List.of(settings);
+        if (stream.field("iids-tracked", 0).number() != 0) {
+            throw new JedisDataException("the stream has idempotent ids, and is too large for DUMP; import with"
+                    + " --follow, or when the ids have expired after the producers were stopped");
         }
-        String advice = "; import with --follow, or when the ids have expired after the producers were stopped";
-        if (call("MEMORY", "USAGE", key).number() > MAX_DUMPED_BYTES) {
-            throw new JedisDataException("the stream is too large to read its idempotent ids" + advice);
-        }
-        try {
-            return Rdb.decode(call("DUMP", key).bytes(), Integer.MAX_VALUE, bytes -> {}).elements().stream()
-                    .filter(element -> element.text(0).startsWith("idempoten"))
-                    .toList();
-        } catch (IllegalArgumentException e) {
-            throw new JedisDataException("the idempotent ids of the stream cannot be read" + advice, e);
-        }
+        var settings = Element.of(
+                "idempotency",
+                stream.field("idmp-duration", IdempotentIds.DEFAULT_SECONDS).number(),
+                stream.field("idmp-maxsize", IdempotentIds.DEFAULT_PER_PRODUCER).number(),
+                stream.field("iids-added", 0).number(),
+                stream.field("iids-duplicates", 0).number());
+        return settings.equals(StreamElements.NO_IDEMPOTENCY) ? Optional.empty() : Optional.of(settings);
     }
 
-    private void readGroup(ByteString key, Reply group, RowSplitter out) {
+    private void readGroup(ByteString key, Reply group, Consumer<Element> out) {
         var name = group.field("name", "").bytes();
-        out.add(Element.of(
+        out.accept(Element.of(
                 "group",
                 name,
                 group.field("last-delivered-id", "0-0").text(),
                 group.field("entries-read", -1).number()));
         for (Reply consumer : call("XINFO", "CONSUMERS", key, name).list()) {
             var idle = consumer.field("idle", 0);
-            out.add(Element.of(
+            out.accept(Element.of(
                     "consumer",
                     name,
                     consumer.field("name", "").bytes(),
@@ -403,7 +405,7 @@ final class RedisSource implements AutoCloseable {
         forEachById(
                 from -> call("XPENDING", key, name, from, "+", PAGE_ELEMENTS),
                 // An entry that XNACK has released has no idle time. The order of released entries cannot be read.
-                entry -> out.add(
+                entry -> out.accept(
                         entry.get(2).number() < 0
                                 ? Element.of(
                                         "released",
@@ -453,6 +455,7 @@ final class RedisSource implements AutoCloseable {
             IOUtils.closeQuietly(connection);
             try {
                 connection = address.connect();
+                reconnects++;
                 if (runId.isEmpty() || !runId.equals(runIdOf(connection))) {
                     throw closed;
                 }
@@ -466,7 +469,7 @@ final class RedisSource implements AutoCloseable {
         }
     }
 
-    private Reply call(String command, Object... arguments) {
+    Reply call(String command, Object... arguments) {
         reconnectIfClosed();
         send(command, arguments);
         return new Reply(connection.getOne());

@@ -213,6 +213,7 @@ final class Snapshots {
 
         private void add(Coverage.Key key, Row row, long expiresAtMillis) {
             sink.add(key, row, expiresAtMillis);
+            state.target.copied(key.database(), row);
             count(row.bytes());
         }
 
@@ -222,6 +223,14 @@ final class Snapshots {
                 passStart = bytes;
                 state.nextPass();
                 onPass.accept(bytes);
+            }
+        }
+
+        /** Search indexes are checked before the import begins. */
+        @Override
+        public void moduleData(String typeName) {
+            if (!RdbFile.SEARCH_TYPES.contains(typeName)) {
+                state.warnOnce("Redis has data of the module type " + typeName + ", which is not copied");
             }
         }
 

@@ -133,6 +133,15 @@ class CurrentServersImportTest extends SingleNodeFixture {
         assertThat(imported.status()).as(imported.err()).isZero();
         assertThat(content(copy)).as("imported").isEqualTo(expected);
 
+        succeed("ACL SETUSER default -dump");
+        copy.call("FLUSHDB");
+        assertThat(importing("").err()).doesNotContain("changed");
+        // Only DUMP shows idempotent ids.
+        assertThat(expected)
+                .containsAllEntriesOf(content(copy))
+                .hasSizeLessThan(content(copy).size() + 5);
+        succeed("ACL SETUSER default +dump");
+
         succeed("SAVE");
         Path dump = Path.of(strings(redis.call("CONFIG", "GET", "dir")).get(1), "dump.rdb");
         for (String path : List.of("", " --as-writes")) {

@@ -28,6 +28,13 @@ class FollowLoadTest extends LiveImportFixture {
     }
 
     @Test
+    void aStringThatOnlyFitsAsALargeBitmapIsNamed() throws IOException {
+        var server = start(Current.VALKEY, "");
+        run(server.client(), "SETRANGE model 17000000 x");
+        assertThat(follow(server).interrupt().err()).containsOnlyOnce("key 'model': the string exceeds");
+    }
+
+    @Test
     void itReplacesWhatAKilledImportHasLeftAndKeepsIndexesAndExpiredKeys() throws IOException {
         var server = start(Current.VALKEY, "--enable-debug-command yes");
         run(

@@ -3,6 +3,7 @@ package io.aitta.cli.keys;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.base.Suppliers;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
@@ -10,10 +11,14 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.client.transport.GrpcProxy;
+import io.aitta.common.KeyHash;
 import io.aitta.kv.rdb.Crc64;
 import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeLoadRequest;
 import io.aitta.proto.v1.FinishLoadRequest;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.TableLoad;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.load.LoadTarget;
@@ -26,6 +31,8 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -113,7 +120,9 @@ class RdbImportTest extends SingleNodeFixture {
         assertFails("REDIS0009" + good, "truncated: it ends after database 3, key 'b'");
         assertFails(rdb(good).replace("value", "valve"), "checksum is wrong");
         assertFails(rdb(good) + "*1\r\n", "append-only");
-        assertFails(rdb(good + "\77" + text("new")), "key 'new': RDB type 63 is not supported");
+        assertFails(rdb(good + "\77" + text("new")), "has the type 63");
+        assertFails(rdb(good) + rdb(good), "if files were joined");
+        assertFails(rdb(good + "\372" + text("aof-base") + "\300\1"), "the base of an append-only log");
         assertFails(rdb(good + "\0" + text("long") + "\200\177\377\377\377"), "within database 3, key 'long'");
         assertFails(rdb(good + "\7" + text("bloom") + module("MBbloom--") + "\0"), "key 'bloom': types of modules");
         assertFails(
@@ -146,6 +155,123 @@ class RdbImportTest extends SingleNodeFixture {
         var result = shell.runLine("import --on-error skip " + file);
         assertThat(result.err()).contains("key 'huge': a value of 536,870,913 bytes");
         result.prints(2, "imported 1 keys, failed 1\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", " --as-writes"})
+    void aStringThatOnlyFitsAsALargeBitmapIsNamed(String path) throws IOException {
+        Path rdb = file(rdb("\0" + text("model") + "\200\1\20\0\0" + "\0".repeat(17 << 20)));
+        Path rows = Files.writeString(
+                directory.resolve("rows.jsonl"),
+                "{\"key\":\"model\",\"type\":\"bitmap\",\"value\":[[\"99000000\",\"x\"]]}\n");
+        for (Path file : List.of(rdb, rows)) {
+            var result = shell.runLine("import " + file + path);
+            assertThat(result.err()).containsOnlyOnce("key 'model': the string exceeds the size limit of values");
+            assertThat(result.status()).isZero();
+            shell.runLine("redis del model");
+        }
+    }
+
+    @Test
+    void theImportWarnsIfTheFileOfAShardIsMissing() throws IOException {
+        var shards = new StringBuilder[] {new StringBuilder(), new StringBuilder()};
+        for (int i = 0; i < 2_000; i++) {
+            shards[KeyHash.slotOf(("k" + i).getBytes(ISO_8859_1)) * 2 / KeyHash.SLOTS].append(string("k" + i, ""));
+        }
+        Path first = file(rdb(shards[0].toString()));
+        assertThat(shell.runLine("import " + first).err()).contains("to 16383", "the file of every shard");
+        assertThat(shell.runLine("import " + first + " " + file(rdb(shards[1].toString())))
+                        .err())
+                .isEmpty();
+        assertThat(shell.runLine("import " + file(rdb("\364\1\1\0" + string("a", "1"))))
+                        .err())
+                .contains("the file of every shard");
+    }
+
+    /** Begins a load that no command continues. */
+    private TableLoad beginLoad(String table, LoadMode mode, String description, String source) {
+        var request = BeginLoadRequest.newBuilder()
+                .setTable(table)
+                .setMode(mode)
+                .setDescription(description)
+                .setSource(source)
+                .setReplacesEpoch(loads.describe(table).getTable().getCreatedEpoch());
+        request.getDefinitionBuilder().setSinglePartition(true);
+        return loads.begin(request.build());
+    }
+
+    /** The other import has cancelled the load, and begins its own only when this import has already looked for it. */
+    @Test
+    void anImportWhoseLoadAnotherHasCancelledWritesItsKeys() throws IOException {
+        var isCancelled = new AtomicBoolean();
+        var looks = new AtomicInteger();
+        proxy.edit(FinishLoadRequest.class, request -> {
+            isCancelled.set(shell.runLine("table cancel-load 3").status() == 0);
+            return request;
+        });
+        proxy.edit(DescribeLoadRequest.class, request -> {
+            if (isCancelled.get() && looks.incrementAndGet() == 2) {
+                beginLoad("3", LoadMode.LOAD_MODE_IF_EMPTY, "import", "imported keys of another shard");
+            }
+            return request;
+        });
+        proxied.runLine("-t 3 import " + file(rdb(string("a", "1")))).prints("imported 1 keys\n");
+        shell.runLine("-t 3 get a").prints("1\n");
+    }
+
+    @Test
+    void anImportCreatesItsTableAlthoughOthersBeginLoadsMeanwhile() throws IOException {
+        var others = new AtomicInteger();
+        proxy.edit(CreateTableRequest.class, request -> {
+            if (others.incrementAndGet() <= 2) {
+                beginLoad("3", LoadMode.LOAD_MODE_IF_EMPTY, "import", "imported keys " + others);
+            }
+            return request;
+        });
+        proxied.runLine("-t 3 import --as-writes " + file(rdb(string("a", "1"))))
+                .prints("imported 1 keys\n");
+    }
+
+    @Test
+    void writesRemoveTheLoadOfAKilledImport() throws IOException {
+        beginLoad("default", LoadMode.LOAD_MODE_IF_EMPTY, "import", "imported keys of a killed command");
+        shell.runLine("import --as-writes " + file(rdb(string("a", "1")))).prints("imported 1 keys\n");
+        assertThat(loads.describe("default").hasLoad()).isFalse();
+    }
+
+    @Test
+    @Tag("nightly")
+    void anImportWhoseLoadAnOperatorHasCancelledWritesNothing() throws IOException {
+        proxy.edit(FinishLoadRequest.class, request -> {
+            shell.runLine("table cancel-load default");
+            return request;
+        });
+        assertThat(proxied.runLine("import " + file(rdb(string("a", "1")))).err())
+                .contains("was cancelled");
+        assertThat(shell.runLine("exists a").status()).isEqualTo(1);
+    }
+
+    @Test
+    void anImportFailsIfARestoreDiscardsItsKeys() throws IOException {
+        createTable("3", 1).execute("SET", "mine", "0").await();
+        Path backup = directory.resolve("backup");
+        shell.runLine("backup create " + backup + " --table 3");
+        var restore = beginLoad("3", LoadMode.LOAD_MODE_OVERWRITE, "restore", "a backup");
+        var rejected = shell.runLine("-t 3 import " + file(rdb(string("a", "1"))));
+        assertThat(rejected.err()).contains("has an unfinished restore");
+        assertThat(rejected.status()).isEqualTo(3);
+        assertThat(loads.describe("3").getLoad()).isEqualTo(restore);
+        shell.runLine("table cancel-load 3");
+
+        var restoreOnce = Suppliers.memoize(() -> shell.runLine("restore " + backup + " --table 3 --overwrite"));
+        proxy.edit(DescribeLoadRequest.class, request -> {
+            if (shell.runLine("-t 3 exists a").status() == 0) {
+                restoreOnce.get();
+            }
+            return request;
+        });
+        assertThat(proxied.runLine("-t 3 import " + file(rdb(string("a", "1")))).err())
+                .contains("was restored or dropped during the import");
     }
 
     @Test

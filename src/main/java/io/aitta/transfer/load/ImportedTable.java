@@ -320,15 +320,20 @@ final class ImportedTable {
         return table;
     }
 
-    /** Rejects a load that would discard the written keys. Cancels that of an import if it can never be finished. */
+    /**
+     * Rejects a load that would discard the written keys. The load of an import is cancelled if it can never be finished. Otherwise it
+     * is unsealed, because a killed import may have left the table sealed against writes.
+     */
     private void settleLoad() {
         unfinishedLoad().ifPresent(load -> {
-            if (isImport(load.getTable())) {
-                if (hasKeys()) {
-                    cancel(load);
+            if (!isImport(load.getTable())) {
+                if (load.getMode() != LoadMode.LOAD_MODE_MERGE) {
+                    rejectBecauseOf(load);
                 }
-            } else if (load.getMode() != LoadMode.LOAD_MODE_MERGE) {
-                rejectBecauseOf(load);
+            } else if (hasKeys()) {
+                cancel(load);
+            } else {
+                unseal(load);
             }
         });
     }

@@ -80,8 +80,17 @@ public interface ClusterHealth {
      */
     AutoCloseable subscribe(Runnable listener);
 
-    /** Whether requests can be sent to the node's replicas. */
+    /**
+     * Whether requests can be sent to the node's replicas. Requests use the same port as votes, so Pekko's failure
+     * detector has no say: nobody elects a successor for a connected primary, which must therefore get its requests.
+     * False for all nodes until this node has joined a cluster, because its users and tables may be outdated.
+     */
     default boolean isReachable(NodeId node) {
+        return isConnected(node);
+    }
+
+    /** Whether the node is connected, and also gets Pekko's messages: calls to its actors, and the topology. */
+    default boolean isReachableOnBothPorts(NodeId node) {
         return of(node) == NodeState.UP && isConnected(node);
     }
 

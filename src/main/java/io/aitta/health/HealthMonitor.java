@@ -64,8 +64,8 @@ public final class HealthMonitor implements ClusterHealth {
     public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Supplier<Duration> slowFsync) {}
 
     private record Verdict(
-            NodeState state, boolean isConnected, boolean isHeard, Optional<Fault> fault, Optional<String> address) {
-        static final Verdict UNKNOWN = new Verdict(NodeState.DOWN, false, false, Optional.empty(), Optional.empty());
+            NodeState state, boolean isConnected, boolean isReachable, boolean isHeard, Optional<Fault> fault, Optional<String> address) {
+        static final Verdict UNKNOWN = new Verdict(NodeState.DOWN, false, false, false, Optional.empty(), Optional.empty());
     }
 
     private record View(List<Member> members, Evidence evidence, Map<NodeId, Verdict> verdicts) {}
@@ -172,6 +172,11 @@ public final class HealthMonitor implements ClusterHealth {
     @Override
     public boolean isConnected(NodeId node) {
         return verdict(node).isConnected();
+    }
+
+    @Override
+    public boolean isReachable(NodeId node) {
+        return verdict(node).isReachable();
     }
 
     @Override
@@ -436,9 +441,11 @@ public final class HealthMonitor implements ClusterHealth {
         }
         boolean hangs =
                 fault.filter(current -> current.kind() == Fault.Kind.DISK_HUNG).isPresent();
+        boolean isConnected = (node.equals(self) || evidence.isRunning(node)) && !hangs;
         return new Verdict(
                 evidence.stateOf(node),
-                (node.equals(self) || evidence.isRunning(node)) && !hangs,
+                isConnected,
+                isConnected && evidence.member(self).isPresent(),
                 evidence.peer(node).isPresent(),
                 fault,
                 evidence.member(node).map(Member::address));

@@ -46,7 +46,7 @@ public record DataPlane(
 
         var requests = new RequestTransport(data, replicas, clock, environment.entities()::tell);
         var calls = new NodeRpcClient(self, health, system);
-        replicas.onLost(calls::lost);
+        health.onNodeChanged(calls::onHealthChanged);
         var bulkReads = new BulkReads(
                 replicas,
                 resources.coldReads(),
@@ -55,7 +55,7 @@ public record DataPlane(
                 options.scans(),
                 system,
                 services.searches());
-        var router = newRouter(environment, services, requests, bulkReads, calls);
+        var router = newRouter(environment, services, requests, bulkReads);
         requests.start(router.responses(), router::connectionLost);
         var pubSub = PubSub.start(system, data, health, Replica.BULK_DISPATCHER, clock, placements::isGone);
         var snapshotLimits = snapshotLimits(environment, options.snapshots());
@@ -93,8 +93,7 @@ public record DataPlane(
             Environment environment,
             DataPlaneServices services,
             RequestTransport requests,
-            BulkReads bulkReads,
-            NodeRpcClient calls) {
+            BulkReads bulkReads) {
         var resources = environment.resources();
         return new PartitionRouter(
                 environment.self(),
@@ -106,7 +105,7 @@ public record DataPlane(
                 services.placements(),
                 requests,
                 bulkReads,
-                calls,
+                environment.health(),
                 environment.system(),
                 environment.disk().store().workMemory(),
                 services.onLaneBug());

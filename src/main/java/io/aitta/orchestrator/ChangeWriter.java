@@ -1,11 +1,17 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.Invariant;
+import io.aitta.health.Fault;
 import io.aitta.orchestrator.MetaStore.Resolved;
 import io.aitta.orchestrator.MetaStore.Written;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.proto.record.v1.EpochRecord;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -139,6 +145,21 @@ final class ChangeWriter {
 
     private void write(Pending next) {
         rejection = null;
-        shared.pipeToSelf(shared.meta.append(next.change(), next.after()), OrchestratorMessage.WriteFinished::new);
+        CompletionStage<Written> written = clusterPortFault(next.after())
+                .<CompletionStage<Written>>map(fault -> CompletableFuture.completedStage(new Written.Rejected(
+                        ErrorReason.NO_QUORUM, "the orchestrator cannot publish changes: " + fault.message())))
+                .orElseGet(() -> shared.meta.append(next.change(), next.after()));
+        shared.pipeToSelf(written, OrchestratorMessage.WriteFinished::new);
+    }
+
+    /**
+     * This node's fault, if its cluster port is closed. The node still reaches {@code _meta} on the replication port, but
+     * the other nodes would not get the new topology: they would keep serving a dropped table, for example.
+     */
+    private Optional<Fault> clusterPortFault(Topology topology) {
+        var health = shared.health;
+        return health.faultOf(shared.self).filter(Fault::isOfNetwork).filter(fault -> topology.nodes().stream()
+                .map(NodeInfo::id)
+                .anyMatch(node -> health.isConnected(node) && !health.isReachableOnBothPorts(node)));
     }
 }

@@ -54,7 +54,7 @@ public final class FailoverCalls implements RegionFailover.Environment {
 
     @Override
     public boolean isRunning(NodeId node) {
-        return calls.isReachable(node) || isLinked.test(node);
+        return calls.canCall(node) || isLinked.test(node);
     }
 
     @Override
@@ -92,7 +92,7 @@ public final class FailoverCalls implements RegionFailover.Environment {
 
     private <A> CompletionStage<Optional<A>> ask(NodeInfo node, Function<ActorRef<A>, ?> request) {
         String endpoint = node.message().getClusterEndpoint();
-        return calls.isReachable(node.id()) || !mayContact(endpoint)
+        return calls.canCall(node.id()) || !mayContact(endpoint)
                 ? calls.ask(node.id(), FailoverAgent.NAME, TIMEOUT, request)
                 : calls.askAt(endpoint, FailoverAgent.NAME, TIMEOUT, request);
     }

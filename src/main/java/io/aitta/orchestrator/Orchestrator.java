@@ -129,6 +129,7 @@ public final class Orchestrator {
         final OrchestratorSettings settings;
         final MetaStore meta;
         final TopologyView view;
+        final NodeId self;
         final ClusterHealth health;
         final NodeAgentClient agents;
         final Supplier<ReconcilerLoop.Decider> newDecider;
@@ -153,6 +154,7 @@ public final class Orchestrator {
             this.outlet = outlet;
             meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
             view = node.view();
+            self = node.info().id();
             health = node.health();
             agents = node.agents();
             queue = new ChangeQueue(settings.maxQueued());

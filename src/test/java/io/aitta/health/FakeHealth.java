@@ -6,6 +6,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
@@ -15,6 +16,7 @@ public class FakeHealth implements ClusterHealth {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     public final Map<NodeId, Fault> faults = new ConcurrentHashMap<>();
     private final List<Member> members = new CopyOnWriteArrayList<>();
+    private final Set<NodeId> alwaysConnected = ConcurrentHashMap.newKeySet();
 
     /** A cluster in which the nodes are up that {@code isUp} accepts at the time. */
     public static FakeHealth where(Predicate<NodeId> isUp) {
@@ -35,6 +37,12 @@ public class FakeHealth implements ClusterHealth {
         members.removeIf(member -> member.address().equals(address));
         members.add(new Member(new NodeId(node), 1, address, 7404, state, members.size(), true));
         return this;
+    }
+
+    /** Makes a member unreachable for Pekko, but leaves it connected. */
+    public FakeHealth withClosedClusterPort(String node) {
+        alwaysConnected.add(new NodeId(node));
+        return with(node, NodeState.UNREACHABLE);
     }
 
     /** Adds a member that has not completed joining. */
@@ -73,7 +81,7 @@ public class FakeHealth implements ClusterHealth {
 
     @Override
     public boolean isConnected(NodeId node) {
-        return of(node) == NodeState.UP && !hasHungDisk(node);
+        return (of(node) == NodeState.UP || alwaysConnected.contains(node)) && !hasHungDisk(node);
     }
 
     @Override

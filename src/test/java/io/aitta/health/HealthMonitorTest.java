@@ -108,12 +108,14 @@ class HealthMonitorTest {
     }
 
     @Test
-    void aNodeWhoseClusterPortIsBlockedVotesButGetsNoRequests() {
+    void aNodeWhoseClusterPortIsBlockedGetsRequestsAndCanTransferItsPrimaries() {
         pass(1);
         cut(n2, clusterCut);
         pass(3);
         assertThat(n1.health.isConnected(n2.id)).isTrue();
-        assertThat(n1.health.isReachable(n2.id)).isFalse();
+        assertThat(n1.health.isReachable(n2.id)).isTrue();
+        assertThat(n1.health.isReachableOnBothPorts(n2.id)).isFalse();
+        assertThat(nodes).filteredOn(node -> n2.health.isHealthy(node.id)).containsExactly(n1, n3);
         assertThat(n1.health.faultOf(n2.id).orElseThrow().message()).contains("cluster port");
     }
 
@@ -136,6 +138,16 @@ class HealthMonitorTest {
         assertThat(n1.health.isConnected(n3.id)).isFalse();
         nodes.forEach(
                 node -> assertThat(nodes).allMatch(other -> node.faultOf(other).isEmpty()));
+    }
+
+    /** Such a node gets no topology, so it may accept revoked tokens for as long as it cannot join. */
+    @Test
+    void aNodeThatHasNotJoinedAClusterSendsNoRequests() {
+        n3.hasJoined = false;
+        n3.removed.addAll(nodes);
+        pass(1);
+        assertThat(n3.health.isConnected(n1.id)).isTrue();
+        assertThat(n3.health.isReachable(n1.id)).isFalse();
     }
 
     @Test

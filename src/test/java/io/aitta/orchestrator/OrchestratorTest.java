@@ -7,6 +7,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
+import io.aitta.health.Fault;
 import io.aitta.orchestrator.FakeMeta.Fate;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
@@ -432,6 +433,30 @@ class OrchestratorTest {
                 .isEqualTo(ErrorReason.NO_QUORUM));
         meta.setDown(false);
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
+    }
+
+    /** The change would reach {@code _meta}, but none of the nodes that must act on it. */
+    @Test
+    void anOrchestratorWhoseClusterPortIsClosedRejectsChangesUntilItOpens() {
+        var orchestrator = bootstrapped();
+        come(orchestrator, "n2");
+        awaitEpoch(2);
+        health.withClosedClusterPort("n2");
+        health.faults.put(new NodeId("n1"), new Fault(Fault.Kind.ISOLATED, "check the firewall"));
+        OrchestratorReply reply;
+        int attempts = 0;
+        do {
+            orchestrator.tell(drop("default", 300));
+            reply = requester.receiveMessage(Duration.ofMillis(LONG));
+        } while (!reply.toString().contains("check the firewall") && ++attempts < 10);
+        assertThat(reply).isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.message())
+                .contains("check the firewall"));
+        assertThat(stored().epoch()).isEqualTo(new Epoch(2));
+
+        health.with("n2", NodeState.UP);
+        orchestrator.tell(drop("default", LONG));
+        assertThat(requester.expectMessageClass(Done.class, Duration.ofMillis(LONG)))
+                .isEqualTo(new Done(3, 0));
     }
 
     // ---- two orchestrators
@@ -903,7 +928,7 @@ class OrchestratorTest {
                 LoadSupervisor.Timeouts.withMergeTimeout(Duration.ofSeconds(45).toNanos()),
                 new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true, SplitSettings.MANUAL));
         // The other parts are for the registrar.
-        var node = new Orchestrator.Node(null, null, view, health, meta, agents, null, null, null);
+        var node = new Orchestrator.Node(node("n1"), null, view, health, meta, agents, null, null, null);
         return KIT.spawn(Orchestrator.create(settings, node, () -> reconciling, topology -> last = topology));
     }
 

@@ -80,7 +80,7 @@ record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth
         }
         String unreached = view.current().nodes().stream()
                 .map(NodeInfo::id)
-                .filter(node -> !health.isReachable(node))
+                .filter(node -> !health.isReachableOnBothPorts(node))
                 .map(node -> node.value())
                 .collect(Collectors.joining(", "));
         if (!unreached.isEmpty()) {

@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.health.ClusterHealth;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.RowReader;
@@ -24,7 +25,6 @@ import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.RoundTrips;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RunRequest;
@@ -83,7 +83,7 @@ public final class PartitionRouter implements PartitionAccess {
             Placements placements,
             ReplicaRefs refs,
             BulkReads bulkReads,
-            NodeRpcClient calls,
+            ClusterHealth health,
             ActorSystem<?> system,
             WorkMemory readMemory,
             Consumer<RuntimeException> onLaneBug) {
@@ -92,7 +92,7 @@ public final class PartitionRouter implements PartitionAccess {
         this.clock = clock;
         this.bulkReads = bulkReads;
         var threads = new RouterThreads(system, this::sweep);
-        chooser = new ReplicaChooser(self, replicas, stalls, roundTrips, placements, calls);
+        chooser = new ReplicaChooser(self, replicas, stalls, roundTrips, placements, health);
         sender = new RequestSender(self, replicas, clock, chooser, refs, threads, this::onLoaded);
         lanes = new Lanes(
                 self,

@@ -2,6 +2,7 @@ package io.aitta.partition.routing;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.health.ClusterHealth;
 import io.aitta.health.Fault;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -12,7 +13,6 @@ import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.RoundTrips;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
@@ -26,7 +26,7 @@ record ReplicaChooser(
         StallDetector stalls,
         RoundTrips roundTrips,
         Placements placements,
-        NodeRpcClient calls) {
+        ClusterHealth health) {
     /**
      * Chooses the node for a request: the primary if it is known and reachable, otherwise this node's own replica, which finds
      * the primary, otherwise any reachable node. This node comes last if its replica has not started yet, or if its disk hangs.
@@ -80,7 +80,7 @@ record ReplicaChooser(
     }
 
     Optional<NodeId> nodeWithSnapshot(Query query) {
-        return SnapshotId.parse(query.snapshot()).map(SnapshotId::node).filter(calls::isReachable);
+        return SnapshotId.parse(query.snapshot()).map(SnapshotId::node).filter(this::isReachable);
     }
 
     /**
@@ -96,7 +96,7 @@ record ReplicaChooser(
                     ErrorReason.NO_QUORUM, "every replica of " + partition + " is stuck; restart the nodes " + holders);
         }
         return Rejection.unreachable(
-                holders.stream().filter(calls.health()::hasHungDisk).toList(),
+                holders.stream().filter(health::hasHungDisk).toList(),
                 networkFault()
                         .map(fault -> "the primary of " + partition + " cannot be reached: " + fault.message())
                         .orElse("none of " + holders + ", the nodes that hold " + partition + ", can be reached from "
@@ -104,7 +104,7 @@ record ReplicaChooser(
     }
 
     private Optional<Fault> networkFault() {
-        return calls.health().faultOf(self).filter(Fault::isOfNetwork);
+        return health.faultOf(self).filter(Fault::isOfNetwork);
     }
 
     /**
@@ -130,16 +130,16 @@ record ReplicaChooser(
     }
 
     boolean isReachable(NodeId node) {
-        return calls.isReachable(node);
+        return node.equals(self) || health.isReachable(node);
     }
 
     /** Whether the node can be reached, its disk does not hang, and its replica is not stuck. */
     boolean isWorking(NodeId node, PartitionId partition) {
-        return (node.equals(self) ? stall().isEmpty() : calls.isReachable(node)) && !isStuck(node, partition);
+        return (node.equals(self) ? stall().isEmpty() : health.isReachable(node)) && !isStuck(node, partition);
     }
 
     boolean isStuck(NodeId node, PartitionId partition) {
-        return calls.health().isStuck(node, partition);
+        return health.isStuck(node, partition);
     }
 
     @Nullable

@@ -35,7 +35,7 @@ public final class NodeRpcClient {
         Optional<ActorRef<Object>> on(NodeId node, String actor);
     }
 
-    /** The caller must call {@link #lost} for each node that becomes unreachable. */
+    /** The caller must call {@link #onHealthChanged} for each node whose health changes. */
     public NodeRpcClient(NodeId self, ClusterHealth health, ActorSystem<?> system) {
         this(
                 self,
@@ -65,7 +65,7 @@ public final class NodeRpcClient {
         var result = new CompletableFuture<Optional<A>>();
         var threads = system.executionContext();
         var call = new Call(node, () -> result.completeAsync(Optional::empty, threads));
-        var to = isReachable(node) ? find(node, actor) : Optional.<ActorRef<Object>>empty();
+        var to = canCall(node) ? find(node, actor) : Optional.<ActorRef<Object>>empty();
         if (to.isPresent()) {
             inFlight.add(call);
             AskPattern.<Object, A>ask(to.get(), request::apply, limit, system.scheduler())
@@ -76,8 +76,8 @@ public final class NodeRpcClient {
                             },
                             threads);
         }
-        if (to.isEmpty() || !isReachable(node)) {
-            // The node may have been lost before lost() could find this call.
+        if (to.isEmpty() || !canCall(node)) {
+            // The node may have been lost before onHealthChanged() could find this call.
             call.abort().run();
         }
         return result;
@@ -96,19 +96,19 @@ public final class NodeRpcClient {
                 .handleAsync((response, failure) -> Optional.ofNullable(response), system.executionContext());
     }
 
-    /** Whether the node can be reached. This node always can. */
-    public boolean isReachable(NodeId node) {
-        return node.equals(self) || health.isReachable(node);
+    /** Whether the actors of the node can be called. Those of this node always can. */
+    public boolean canCall(NodeId node) {
+        return node.equals(self) || health.isReachableOnBothPorts(node);
     }
 
     public ClusterHealth health() {
         return health;
     }
 
-    /** Fails all calls to a node that can no longer be reached. */
-    public void lost(NodeId node) {
+    /** Fails all calls to a node if it can no longer be called. */
+    public void onHealthChanged(NodeId node) {
         for (var call : inFlight) {
-            if (call.node().equals(node)) {
+            if (call.node().equals(node) && !canCall(node)) {
                 call.abort().run();
             }
         }

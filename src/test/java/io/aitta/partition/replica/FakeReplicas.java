@@ -15,7 +15,6 @@ import io.aitta.partition.replica.snapshot.SnapshotTarget;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.NodeClock;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.DiskLatency;
@@ -68,7 +67,7 @@ public final class FakeReplicas {
                 placements,
                 refs,
                 bulkReads,
-                new NodeRpcClient(self, health, system),
+                health,
                 system,
                 new WorkMemory(HeapShare.LARGE_READS.bytes()),
                 bug -> {});

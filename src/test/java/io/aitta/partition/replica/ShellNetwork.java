@@ -15,8 +15,10 @@ import io.aitta.partition.transport.PeerNetwork;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.sim.VirtualProcess;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -31,6 +33,11 @@ final class ShellNetwork {
     private static final long HEARTBEAT = 20 * MILLI;
     private static final long DETECTION = 250 * MILLI;
 
+    enum Port {
+        CLUSTER,
+        REPLICATION
+    }
+
     /** One direction between two nodes. Messages arrive in their order, if at all. */
     private final class Link {
         /** A node broadcasts in the order of an immutable set, which differs between JVMs. So links share no random numbers. */
@@ -42,8 +49,11 @@ final class ShellNetwork {
         /** For how long the receiver has run without a heartbeat. */
         long silentNanos = DETECTION;
 
+        /** The ports of the receiver that a firewall has closed to the sender. Also in the quiet phase. */
+        final Set<Port> closed = EnumSet.noneOf(Port.class);
+
         boolean isCut() {
-            return !world.isQuiet() && cutUntilNanos > world.time.nanos();
+            return closed.contains(Port.REPLICATION) || !world.isQuiet() && cutUntilNanos > world.time.nanos();
         }
     }
 
@@ -69,6 +79,23 @@ final class ShellNetwork {
             cut(victim, other, nanos);
             cut(other, victim, nanos);
         }
+    }
+
+    /** Closes a port of {@code to} for the connections of {@code from}, until {@link #openPorts}. */
+    void closePort(Port port, NodeId from, NodeId to) {
+        links.get(from, to).closed.add(port);
+    }
+
+    void openPorts() {
+        links.values().forEach(link -> link.closed.clear());
+    }
+
+    /** Pekko's heartbeats are requests and responses, and each direction has a connection of its own. */
+    private boolean passesPekkoHeartbeats(NodeId node, NodeId observer) {
+        var link = links.get(node, observer);
+        return !link.closed.contains(Port.CLUSTER)
+                && !links.get(observer, node).closed.contains(Port.CLUSTER)
+                && (link.silentNanos < DETECTION || link.closed.contains(Port.REPLICATION));
     }
 
     /** A restarted process is a new member of the cluster. The others lose their connections to the old member first. */
@@ -199,7 +226,7 @@ final class ShellNetwork {
         private void updateMembers() {
             var members = new ArrayList<ClusterHealth.Member>();
             processes.forEach((node, process) -> {
-                boolean responds = node.equals(self) || links.get(node, self).silentNanos < DETECTION;
+                boolean responds = node.equals(self) || passesPekkoHeartbeats(node, self);
                 var state = responds ? NodeState.UP : NodeState.UNREACHABLE;
                 members.add(new ClusterHealth.Member(node, process, node.value(), 0, state, members.size(), true));
             });

@@ -79,14 +79,14 @@ class NodeRpcClientTest {
         var lost = ask(N2, "lost", LONG);
         var other = ask(n3, "other", LONG);
         reachable.remove(N2);
-        calls.lost(N2);
+        calls.onHealthChanged(N2);
         assertThat(lost.join()).isEmpty();
         there.receiveMessage();
         there.receiveMessage().replyTo().tell("here");
         assertThat(other.join()).contains("here");
     }
 
-    /** The loss is noticed while the request is on its way, and {@link NodeRpcClient#lost} was called before. */
+    /** The loss is noticed while the request is on its way, and {@link NodeRpcClient#onHealthChanged} was called before. */
     @Test
     void aNodeThatIsLostWhileARequestBeginsDoesNotDelayTheRequest() {
         reachable.add(N2);
@@ -107,7 +107,7 @@ class NodeRpcClientTest {
                 }),
                 ACTOR);
         assertThat(ask(N1, "response", LONG).join()).contains("my response");
-        assertThat(calls.isReachable(N1)).isTrue();
+        assertThat(calls.canCall(N1)).isTrue();
     }
 
     private CompletableFuture<Optional<String>> ask(NodeId node, String text, Duration limit) {

@@ -5,10 +5,11 @@
  *
  * <ul>
  *   <li>A node is <b>connected</b> if heartbeats pass both ways on the replication connections
- *       ({@code PeerConnections}), and its disk does not hang. It then votes.
- *   <li>It is <b>reachable</b> if it is also a member that Pekko Cluster's failure detector reaches. It then gets
- *       requests.
+ *       ({@code PeerConnections}), and its disk does not hang. It then votes, and is <b>reachable</b> for
+ *       the requests of every node that has joined.
  *   <li>It is <b>healthy</b> if it also has no {@code Fault}. It then gets primaries, and is ready.
+ *   <li>It is <b>up</b> if heartbeats pass, and it is a member that Pekko Cluster's failure detector reaches. It then gets
+ *       the topology and the orchestrator's commands.
  * </ul>
  *
  * <p>Heartbeats are larger than an Ethernet frame, so a network that loses large packets loses them too. Each node
@@ -19,7 +20,7 @@
  * <p>A node that stops announces two steps in the same way. First it is <i>stopping</i>, which is a fault, so it gets no
  * primaries back. Just before its replicas stop, it is no longer connected, so no request waits for it.
  *
- * <p><b>Unreachable is not down.</b> Votes do not depend on Pekko Cluster, so a node that was cut off votes as soon as
+ * <p><b>Unreachable is not down.</b> Votes and requests do not depend on Pekko Cluster, so a node that was cut off serves as soon as
  * it is back. Pekko needs an unreachable member removed before others can join or leave, and before a singleton can
  * move. So the majority removes an unreachable member when such a change is waiting, when the member's process has
  * exited, or after two minutes ({@code DowningRule}). A removed node that is still running keeps voting, and restarts

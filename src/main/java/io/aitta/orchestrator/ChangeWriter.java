@@ -9,7 +9,6 @@ import io.aitta.proto.record.v1.EpochRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -145,21 +144,30 @@ final class ChangeWriter {
 
     private void write(Pending next) {
         rejection = null;
-        CompletionStage<Written> written = clusterPortFault(next.after())
-                .<CompletionStage<Written>>map(fault -> CompletableFuture.completedStage(new Written.Rejected(
-                        ErrorReason.NO_QUORUM, "the orchestrator cannot publish changes: " + fault.message())))
-                .orElseGet(() -> shared.meta.append(next.change(), next.after()));
+        CompletionStage<Written> written = isCutOffOnClusterPort(next.after())
+                ? CompletableFuture.completedStage(new Written.Rejected(
+                        ErrorReason.NO_QUORUM,
+                        "the orchestrator's node " + shared.self + " cannot send a new topology to the other nodes,"
+                                + " although they are running; check the firewall for the cluster port"))
+                : shared.meta.append(next.change(), next.after());
         shared.pipeToSelf(written, OrchestratorMessage.WriteFinished::new);
     }
 
     /**
-     * This node's fault, if its cluster port is closed. The node still reaches {@code _meta} on the replication port, but
-     * the other nodes would not get the new topology: they would keep serving a dropped table, for example.
+     * Whether this node reaches the others only on the replication port. It could then write to {@code _meta}, but the
+     * others would not learn of the change: they would keep serving a dropped table, for example.
      */
-    private Optional<Fault> clusterPortFault(Topology topology) {
+    private boolean isCutOffOnClusterPort(Topology topology) {
         var health = shared.health;
-        return health.faultOf(shared.self).filter(Fault::isOfNetwork).filter(fault -> topology.nodes().stream()
+        var connected = topology.nodes().stream()
                 .map(NodeInfo::id)
-                .anyMatch(node -> health.isConnected(node) && !health.isReachableOnBothPorts(node)));
+                .filter(health::isConnected)
+                .toList();
+        long missed = connected.stream()
+                .filter(node -> !health.isReachableOnBothPorts(node))
+                .count();
+        // In a large cluster, Pekko watches only a few nodes from here, so only the fault shows that this node is the cause.
+        return 2 * missed > connected.size()
+                || missed > 0 && health.faultOf(shared.self).filter(Fault::isOfNetwork).isPresent();
     }
 }

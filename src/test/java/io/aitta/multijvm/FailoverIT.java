@@ -117,6 +117,19 @@ class FailoverIT {
     }
 
     @Test
+    void aNodeWhoseClusterPortIsBlockedServesItsPrimariesUntilItHasTransferredThem() {
+        var victim = withPrimariesButNotTheOrchestrator();
+        try (var firewall = new Firewall(cluster);
+                var gaps = new WriteGaps(cluster, tableName, cluster.allBut(victim))) {
+            firewall.blockPort(victim, victim.ports().cluster());
+            Probes.awaitFailure(victim, "/ready", "cluster port");
+            Await.until(victim + " has no primaries", LONG_TIMEOUT, () -> cluster.primariesOn(victim) == 0);
+            assertShort(gaps, "blocked cluster port");
+        }
+        cluster.awaitWhole();
+    }
+
+    @Test
     void aNodeThatLosesLargePacketsIsNotReady() {
         var victim = withPrimariesButNotTheOrchestrator();
         try (var firewall = new Firewall(cluster);

@@ -65,6 +65,8 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 
 class OrchestratorTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
@@ -436,13 +438,19 @@ class OrchestratorTest {
     }
 
     /** The change would reach {@code _meta}, but none of the nodes that must act on it. */
-    @Test
-    void anOrchestratorWhoseClusterPortIsClosedRejectsChangesUntilItOpens() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anOrchestratorWhoseClusterPortIsClosedRejectsChangesUntilItOpens(boolean watchesOnlySomeNodes) {
         var orchestrator = bootstrapped();
         come(orchestrator, "n2");
-        awaitEpoch(2);
+        come(orchestrator, "n3");
+        awaitEpoch(3);
         health.withClosedClusterPort("n2");
-        health.faults.put(new NodeId("n1"), new Fault(Fault.Kind.ISOLATED, "check the firewall"));
+        if (watchesOnlySomeNodes) {
+            health.faults.put(new NodeId("n1"), new Fault(Fault.Kind.ISOLATED, "n1 is cut off"));
+        } else {
+            health.withClosedClusterPort("n3");
+        }
         OrchestratorReply reply;
         int attempts = 0;
         do {
@@ -451,12 +459,12 @@ class OrchestratorTest {
         } while (!reply.toString().contains("check the firewall") && ++attempts < 10);
         assertThat(reply).isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.message())
                 .contains("check the firewall"));
-        assertThat(stored().epoch()).isEqualTo(new Epoch(2));
+        assertThat(stored().epoch()).isEqualTo(new Epoch(3));
 
         health.with("n2", NodeState.UP);
         orchestrator.tell(drop("default", LONG));
         assertThat(requester.expectMessageClass(Done.class, Duration.ofMillis(LONG)))
-                .isEqualTo(new Done(3, 0));
+                .isEqualTo(new Done(4, 0));
     }
 
     // ---- two orchestrators

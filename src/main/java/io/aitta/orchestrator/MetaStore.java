@@ -114,6 +114,15 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
                 .exceptionally(failure -> new Loaded.Failed(describe(failure)));
     }
 
+    /** The present topology if it is newer than {@code known}; empty if it is not, or cannot be read now. */
+    CompletionStage<Optional<Topology>> loadIfNewerThan(Epoch known) {
+        return head().thenCompose(head -> head.isNewerThan(known)
+                        ? topologyAt(head, head)
+                        : CompletableFuture.<Loaded>completedStage(new Loaded.Absent(head)))
+                .handle((loaded, failure) ->
+                        loaded instanceof Loaded.Found found ? Optional.of(found.topology()) : Optional.empty());
+    }
+
     /** The topology of a past epoch; {@link Topology#EMPTY} for {@link Epoch#ZERO}. */
     CompletionStage<Loaded> loadAt(Epoch epoch) {
         if (epoch.equals(Epoch.ZERO)) {

@@ -103,6 +103,11 @@ public final class Orchestrator {
         var reporter = CriticalActors.start(
                 system, PrimaryReporter.create(node.view(), orchestrator), "aitta-primary-reporter", Props.empty());
         var meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
+        var poller = new TopologyPoller(
+                node.info().id(), node.health(), node.view(), meta, newer -> TopologyGossip.adopt(system, newer));
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        TopologyPoller.INTERVAL, TopologyPoller.INTERVAL, poller::poll, system.executionContext());
         return new OrchestratorClient(system, orchestrator, reporter, node.view(), meta);
     }
 

@@ -56,6 +56,8 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
 
     private record Gossiped(Replicator.SubscribeResponse<LWWRegister<ByteString>> response) implements Message {}
 
+    private record Polled(Topology topology) implements Message {}
+
     private record CacheNow() implements Message {}
 
     /** @param failure null if the topology is on disk */
@@ -86,6 +88,11 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
         });
     }
 
+    /** Passes a topology from {@link TopologyPoller} to this node's actor, as if it had arrived by gossip. */
+    static void adopt(ActorSystem<?> system, Topology topology) {
+        system.classicSystem().actorSelection("/system/" + NAME).tell(new Polled(topology), null);
+    }
+
     static Behavior<Message> create(TopologyView view, ClusterFile clusterFile) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> DistributedData.withReplicatorMessageAdapter(
                 (ReplicatorMessageAdapter<Message, LWWRegister<ByteString>> replicator) -> {
@@ -108,6 +115,7 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
         return newReceiveBuilder()
                 .onMessage(Flush.class, flush -> onFlush())
                 .onMessage(Gossiped.class, this::onGossiped)
+                .onMessage(Polled.class, polled -> onNewTopology(polled.topology()))
                 .onMessage(CacheNow.class, now -> onCacheNow())
                 .onMessage(Cached.class, this::onCached)
                 .build();

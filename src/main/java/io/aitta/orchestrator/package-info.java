@@ -9,7 +9,8 @@
  * ({@code MetaStore}). The same bytes go to every node through Distributed Data, and each node keeps the newest on disk
  * ({@code TopologyView}). Therefore nodes serve data after a restart before there is an orchestrator. New primaries are
  * collected into one epoch, for longer in a large cluster. Requests do not wait for that epoch, because replicas
- * forward them.
+ * forward them. A node that Pekko's messages from the orchestrator do not reach reads {@code _meta} itself
+ * ({@code TopologyPoller}).
  *
  * <p>A node with a known id but another data directory has forgotten its votes. It is registered only when its former
  * replicas have left their groups ({@code RejoinRules}).

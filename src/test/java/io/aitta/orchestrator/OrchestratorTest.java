@@ -467,6 +467,25 @@ class OrchestratorTest {
                 .isEqualTo(new Done(4, 0));
     }
 
+    @Test
+    void aNodeReadsTheTopologyFromMetaOnlyWhileItIsCutOffFromTheOrchestrator() {
+        var orchestrator = bootstrapped();
+        var stale = new TopologyView(stored(), "");
+        come(orchestrator, "n2");
+        awaitEpoch(2);
+        var poller = new TopologyPoller(new NodeId("n2"), health, stale, store(), stale::offer);
+        poller.poll();
+        assertThat(stale.current().epoch()).isEqualTo(new Epoch(1));
+
+        var cutOff = new FakeHealth().withClosedClusterPort("n1").with("n2", NodeState.UP);
+        poller = new TopologyPoller(new NodeId("n2"), cutOff, stale, store(), stale::offer);
+        meta.setDown(true);
+        poller.poll();
+        meta.setDown(false);
+        poller.poll();
+        assertThat(stale.current()).isEqualTo(stored());
+    }
+
     // ---- two orchestrators
 
     @Test

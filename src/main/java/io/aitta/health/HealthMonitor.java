@@ -64,8 +64,14 @@ public final class HealthMonitor implements ClusterHealth {
     public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Supplier<Duration> slowFsync) {}
 
     private record Verdict(
-            NodeState state, boolean isConnected, boolean isReachable, boolean isHeard, Optional<Fault> fault, Optional<String> address) {
-        static final Verdict UNKNOWN = new Verdict(NodeState.DOWN, false, false, false, Optional.empty(), Optional.empty());
+            NodeState state,
+            boolean isConnected,
+            boolean isReachable,
+            boolean isHeard,
+            Optional<Fault> fault,
+            Optional<String> address) {
+        static final Verdict UNKNOWN =
+                new Verdict(NodeState.DOWN, false, false, false, Optional.empty(), Optional.empty());
     }
 
     private record View(List<Member> members, Evidence evidence, Map<NodeId, Verdict> verdicts) {}

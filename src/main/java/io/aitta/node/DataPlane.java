@@ -90,10 +90,7 @@ public record DataPlane(
     }
 
     private static PartitionRouter newRouter(
-            Environment environment,
-            DataPlaneServices services,
-            RequestTransport requests,
-            BulkReads bulkReads) {
+            Environment environment, DataPlaneServices services, RequestTransport requests, BulkReads bulkReads) {
         var resources = environment.resources();
         return new PartitionRouter(
                 environment.self(),

@@ -22,7 +22,7 @@ final class FaultHandler {
     private static final Duration REJOIN_AFTER = Duration.ofSeconds(1);
 
     /**
-     * A removed node receives no topology updates or snapshots, so it rejoins after this long even if its votes are
+     * A removed node receives no commands from the orchestrator, so it rejoins after this long even if its votes are
      * still needed.
      */
     private static final Duration REJOIN_AT_LATEST = Duration.ofSeconds(60);

@@ -166,8 +166,12 @@ final class ChangeWriter {
         long missed = connected.stream()
                 .filter(node -> !health.isReachableOnBothPorts(node))
                 .count();
-        // In a large cluster, Pekko watches only a few nodes from here, so only the fault shows that this node is the cause.
+        // In a large cluster, Pekko watches only a few nodes from here, so only the fault shows that this node is the
+        // cause.
         return 2 * missed > connected.size()
-                || missed > 0 && health.faultOf(shared.self).filter(Fault::isOfNetwork).isPresent();
+                || missed > 0
+                        && health.faultOf(shared.self)
+                                .filter(Fault::isOfNetwork)
+                                .isPresent();
     }
 }

@@ -47,7 +47,9 @@ final class TopologyPoller {
 
     /** In a large cluster, this node may not watch the orchestrator's. Only its own fault then shows that it is cut off. */
     private boolean mayMissGossip() {
-        return health.oldest().filter(node -> !health.isReachableOnBothPorts(node)).isPresent()
+        return health.oldest()
+                        .filter(node -> !health.isReachableOnBothPorts(node))
+                        .isPresent()
                 || health.faultOf(self).filter(Fault::isOfNetwork).isPresent();
     }
 }

@@ -126,7 +126,10 @@ class FailoverIT {
             Await.until(victim + " has no primaries", LONG_TIMEOUT, () -> cluster.primariesOn(victim) == 0);
             assertShort(gaps, "blocked cluster port");
             long epoch = cluster.topology().getEpoch();
-            Await.until(victim + " knows the new primaries", LONG_TIMEOUT, () -> cluster.topology(List.of(victim)).getEpoch() >= epoch);
+            Await.until(
+                    victim + " knows the new primaries",
+                    LONG_TIMEOUT,
+                    () -> cluster.topology(List.of(victim)).getEpoch() >= epoch);
         }
         cluster.awaitWhole();
     }

@@ -124,9 +124,13 @@ class ClosedPortsTest {
         var acknowledgedMillis = new HashMap<NodeId, Long>();
         List.of(nodes).forEach(node -> acknowledgedMillis.put(node, millis()));
         for (long end = millis() + PHASE_MILLIS; millis() < end; pass(STEP_MILLIS)) {
-            world.orchestrator.partitions().get(0).primary()
+            world.orchestrator
+                    .partitions()
+                    .get(0)
+                    .primary()
                     .map(Primary::node)
-                    .filter(id -> primaries.isEmpty() || !primaries.get(primaries.size() - 1).equals(id))
+                    .filter(id -> primaries.isEmpty()
+                            || !primaries.get(primaries.size() - 1).equals(id))
                     .ifPresent(primaries::add);
             world.nodes().forEach(this::transferIfUnhealthy);
             for (var node : nodes) {

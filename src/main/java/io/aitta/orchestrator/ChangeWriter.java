@@ -154,8 +154,9 @@ final class ChangeWriter {
     }
 
     /**
-     * Whether this node reaches the others only on the replication port. It could then write to {@code _meta}, but the
-     * others would not learn of the change: they would keep serving a dropped table, for example.
+     * Whether this node reaches the others only on the replication port. It could then write to {@code _meta}, but
+     * would decide as if the others were down. And if they have another orchestrator, they would not learn of the change,
+     * and would keep serving a dropped table, for example.
      */
     private boolean isCutOffOnClusterPort(Topology topology) {
         var health = shared.health;
@@ -166,8 +167,7 @@ final class ChangeWriter {
         long missed = connected.stream()
                 .filter(node -> !health.isReachableOnBothPorts(node))
                 .count();
-        // In a large cluster, Pekko watches only a few nodes from here, so only the fault shows that this node is the
-        // cause.
+        // In a large cluster, Pekko watches only a few nodes from here, so only the fault shows the cause.
         return 2 * missed > connected.size()
                 || missed > 0
                         && health.faultOf(shared.self)

@@ -106,15 +106,14 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK,
-                    RESUMES_ANOTHER_SNAPSHOT,
-                    CHILD_FORGETS_SESSIONS,
-                    KEEPS_PENDING_EFFECTS,
-                    MOVE_LOSES_LOCKS -> 2;
-            case RESPONDS_BEFORE_COMMIT -> 3;
-            case RESPONSES_LOST, FAILOVER_LOSES_LOCKS, CHILD_VOTES_BEFORE_FLUSH -> 5;
-            case SUSPENSION_UNSEEN -> 9;
-            case EVALUATES_TOO_EARLY -> 18;
+            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS -> 2;
+            case KEEPS_PENDING_EFFECTS -> 3;
+            case RESPONDS_BEFORE_COMMIT -> 4;
+            case RESPONSES_LOST -> 5;
+            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 6;
+            case FAILOVER_LOSES_LOCKS -> 8;
+            case SUSPENSION_UNSEEN -> 10;
+            case EVALUATES_TOO_EARLY -> 19;
             case FAILS_CONDITION_WITHOUT_LEASE -> 23;
             default -> 1;
         };

@@ -60,7 +60,7 @@ public record Rdb(ValueType type, List<Element> elements) {
      *
      * @param payload must have a {@linkplain #hasValidChecksum valid checksum}, but may otherwise be malicious
      * @param maxBytes the limit for the size of the decoded value
-     * @param memory is called with the size in bytes of each decoded item
+     * @param memory is called with the bytes of heap that are about to be allocated, and may throw
      * @throws IllegalArgumentException if the payload is malformed, or {@link TooLarge} if the value exceeds the limit
      */
     public static Rdb decode(ByteString payload, int maxBytes, LongConsumer memory) {

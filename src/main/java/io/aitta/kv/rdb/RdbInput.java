@@ -24,7 +24,12 @@ final class RdbInput {
     static final int END = 0xff;
     static final int LISTPACK_HEADER = 6;
     private static final int ZIPLIST_HEADER = 10;
+
+    /** What an item counts toward the size limit, in addition to its bytes. */
     private static final int ITEM_OVERHEAD = 32;
+
+    /** The heap for the objects of a decoded item and of its element. */
+    private static final int ITEM_HEAP_BYTES = 112;
 
     /** No cluster accepts a value of this size. */
     private static final int MAX_STRING_BYTES_IN_FILE = SizeLimits.MAX_VALUE + (1 << 20);
@@ -42,6 +47,9 @@ final class RdbInput {
     private long position;
     private final LongConsumer memory;
     private long budget;
+
+    /** Keeps the objects of tiny items within twice the size limit. */
+    private long itemsLeft;
 
     /** Supplies the input. Each byte is requested once, in order, so a source may ignore the position. */
     interface Source {
@@ -68,6 +76,7 @@ final class RdbInput {
         this.maxStringBytes = maxStringBytes;
         this.source = source;
         this.budget = budget;
+        this.itemsLeft = budget / (ITEM_HEAP_BYTES / 2);
         this.memory = memory;
     }
 
@@ -86,12 +95,21 @@ final class RdbInput {
      * exceeded.
      */
     ByteString charge(ByteString item) {
-        budget -= item.size() + ITEM_OVERHEAD;
-        if (budget < 0) {
+        charge(item.size());
+        return item;
+    }
+
+    private void charge(long itemBytes) {
+        if (itemBytes < 0 || itemBytes > budget - ITEM_OVERHEAD || --itemsLeft < 0) {
             throw new Rdb.TooLarge();
         }
-        memory.accept(item.size() + ITEM_OVERHEAD);
-        return item;
+        budget -= itemBytes + ITEM_OVERHEAD;
+        hold(itemBytes + ITEM_HEAP_BYTES);
+    }
+
+    /** Charges memory that is about to be allocated, and that does not count toward the size of the value. */
+    void hold(long bytes) {
+        memory.accept(bytes);
     }
 
     ByteString take(long count) {
@@ -167,12 +185,11 @@ final class RdbInput {
     }
 
     private ByteString string(int first) {
-        return charge(
-                switch (first) {
-                    case 0xc0, 0xc1, 0xc2 -> decimal(littleEndian(1 << first - 0xc0));
-                    case 0xc3 -> decompress(length(), length());
-                    default -> plainString(length(first));
-                });
+        return switch (first) {
+            case 0xc0, 0xc1, 0xc2 -> charge(decimal(littleEndian(1 << first - 0xc0)));
+            case 0xc3 -> decompress(length(), length());
+            default -> charge(plainString(length(first)));
+        };
     }
 
     private ByteString plainString(long size) {
@@ -195,9 +212,8 @@ final class RdbInput {
     }
 
     private ByteString decompress(long compressed, long size) {
-        if (size < 0 || size > budget) {
-            throw new Rdb.TooLarge();
-        }
+        // A few bytes can declare any size, so the size is charged before it is allocated.
+        charge(size);
         if (size > maxStringBytes) {
             return skipString(compressed, size);
         }

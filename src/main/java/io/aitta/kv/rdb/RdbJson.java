@@ -11,7 +11,6 @@ import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -82,6 +81,8 @@ final class RdbJson {
     }
 
     private static ByteString textOf(ByteString cbor, RdbInput budget) {
+        // A copy of the CBOR, and the characters of its longest string.
+        budget.hold(3L * cbor.size());
         var text = new ChargedText(budget);
         try (var parser = CBOR_INPUT.createParser(cbor.toByteArray());
                 var out = TEXT_OUTPUT.createGenerator(text)) {
@@ -133,8 +134,10 @@ final class RdbJson {
     private static void writeInteger(long bits, int size, boolean isSigned, JsonGenerator out) throws IOException {
         if (isSigned || bits >= 0) {
             out.writeNumber(bits);
+        } else if (size < Long.BYTES) {
+            out.writeNumber(bits + (1L << size * Byte.SIZE));
         } else {
-            out.writeNumber(BigInteger.ONE.shiftLeft(size * Byte.SIZE).add(BigInteger.valueOf(bits)));
+            out.writeNumber(Long.toUnsignedString(bits));
         }
     }
 

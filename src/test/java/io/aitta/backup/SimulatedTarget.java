@@ -138,7 +138,8 @@ final class SimulatedTarget implements RestoreTarget, LoadTarget {
         var totals = RowRun.check(
                         request.getRun(),
                         SlotRange.evenPart(partition, load.stored().size()),
-                        1)
+                        1,
+                        bytes -> {})
                 .getTotals();
         for (var rows = new RowRun.Reader(request.getRun()); rows.next(); losesWrite = false) {
             if (!losesWrite) {

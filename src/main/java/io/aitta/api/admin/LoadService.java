@@ -8,6 +8,7 @@ import io.aitta.api.TableNames;
 import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
+import io.aitta.common.SizeLimits;
 import io.aitta.config.LimitSettings;
 import io.aitta.kv.rows.RowRun;
 import io.aitta.orchestrator.TopologyView;
@@ -139,7 +140,19 @@ record LoadService(
                 request.getTable(),
                 request.getGeneration(),
                 bytes,
-                () -> serve(loads -> loads.append(request, call.deadlineNanos())));
+                () -> serve(loads -> loads.append(request, call.deadlineNanos(), more -> expand(sentBytes, more))));
+    }
+
+    /** Gives a compressed run the limits that its message would have without compression. */
+    private void expand(int sentBytes, long moreBytes) {
+        if (sentBytes + moreBytes
+                > Math.max(RowRun.MAX_COMPRESSED_RUN_BYTES, limits.requestBytes() + SizeLimits.MESSAGE)) {
+            throw ApiException.of(
+                    ErrorReason.REQUEST_TOO_LARGE,
+                    "a run expands to " + (sentBytes + moreBytes) + " bytes, which is more than the "
+                            + limits.requestBytes() + " of aitta.limits.request-bytes; raise that limit");
+        }
+        call.memory().admit(moreBytes);
     }
 
     @Override

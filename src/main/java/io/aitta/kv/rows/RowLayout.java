@@ -47,6 +47,9 @@ public final class RowLayout {
     /** The length of the prefix of every row key: one byte for the bucket and one for the row type. */
     public static final int PREFIX_BYTES = 2;
 
+    /** The length of the generation, with which the metadata and the row names of most collections begin. */
+    public static final int GENERATION_BYTES = Short.BYTES;
+
     /** Compares row keys without their bucket and type, to merge the rows of one type from several buckets. */
     public static final Comparator<byte[]> ORDER_ACROSS_BUCKETS =
             (a, b) -> Arrays.compareUnsigned(a, PREFIX_BYTES, a.length, b, PREFIX_BYTES, b.length);

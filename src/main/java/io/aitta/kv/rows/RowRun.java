@@ -3,8 +3,12 @@ package io.aitta.kv.rows;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.HeapShare;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -14,6 +18,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 
@@ -28,7 +33,37 @@ public final class RowRun {
     /** LZ4 compresses by at most this factor. */
     private static final int MAX_RATIO = 255;
 
+    /**
+     * A larger run, which has a huge row, is logged without compression. Queues and replicas account for a log entry by its size,
+     * so a small entry must not expand to hundreds of megabytes on each replica of many partitions at once.
+     */
+    public static final int MAX_COMPRESSED_RUN_BYTES = 2 * TARGET_BYTES;
+
+    /** The space in a row for the fields of a newer release. Decoded, unknown fields take a hundred times their size. */
+    private static final int MAX_UNKNOWN_BYTES = 64;
+
+    private static final Parser<StoredValue> VALUES = DiscardUnknownFieldsParser.wrap(StoredValue.parser());
+    private static final Parser<StoredField> FIELDS = DiscardUnknownFieldsParser.wrap(StoredField.parser());
+
     private RowRun() {}
+
+    /** @throws IllegalArgumentException if no run of this size can have the length that it declares */
+    private static int lengthOf(ByteString run) {
+        long length = run.size() < Integer.BYTES ? -1 : BigEndian.decode(run, 0, Integer.BYTES);
+        checkArgument(
+                length >= 0 && length <= SizeLimits.MAX_REQUEST && length / MAX_RATIO < run.size(),
+                "its length is invalid");
+        return (int) length;
+    }
+
+    /** Encodes rows as an LZ4 block of only literals. Their count is 15 in the first byte, plus the sum of the next bytes. */
+    private static ByteString uncompressed(byte[] rows) {
+        int rest = rows.length - 15;
+        var header = ByteBuffer.allocate(Integer.BYTES + 2 + rest / 255);
+        Arrays.fill(header.array(), (byte) 255);
+        header.putInt(rows.length).put((byte) 0xf0).put(header.limit() - 1, (byte) (rest % 255));
+        return UnsafeByteOperations.unsafeWrap(header.array()).concat(UnsafeByteOperations.unsafeWrap(rows));
+    }
 
     /** Collects the rows of one run after the other. Not thread-safe. */
     public static final class Builder implements RowSink {
@@ -68,12 +103,8 @@ public final class RowRun {
         private byte[] row = {};
 
         public Reader(ByteString run) {
+            int length = lengthOf(run);
             byte[] block = run.toByteArray();
-            int length =
-                    block.length < Integer.BYTES ? -1 : ByteBuffer.wrap(block).getInt();
-            checkArgument(
-                    length >= 0 && length <= SizeLimits.MAX_REQUEST && length / MAX_RATIO < block.length,
-                    "its length is invalid");
             rows = ByteBuffer.allocate(length);
             try {
                 int found = LZ4Factory.fastestInstance()
@@ -117,13 +148,18 @@ public final class RowRun {
      * matches its elements is up to the sender, because they may be in different runs.
      *
      * @param maxVersion the highest version that a key may have
+     * @param memory is called first, with the bytes by which the run expands, and may throw
      * @throws IllegalArgumentException if the run is malformed
      */
-    public static LoadedRun.Builder check(ByteString run, SlotRange slots, long maxVersion) {
-        var checked = LoadedRun.newBuilder().setRows(run);
+    public static LoadedRun.Builder check(ByteString run, SlotRange slots, long maxVersion, LongConsumer memory) {
+        int length = lengthOf(run);
+        memory.accept(Math.max(0, length - run.size()));
+        var rows = new Reader(run);
+        boolean expandsTooMuch = length > Math.max(MAX_COMPRESSED_RUN_BYTES, run.size());
+        var checked = LoadedRun.newBuilder().setRows(expandsTooMuch ? uncompressed(rows.rows.array()) : run);
         var counter = new RowCounter();
         byte[] previous = {};
-        for (var rows = new Reader(run); rows.next(); previous = rows.key) {
+        for (; rows.next(); previous = rows.key) {
             checkArgument(Arrays.compareUnsigned(previous, rows.key) < 0, "its rows are not in ascending order");
             checkKey(rows.key, slots);
             checkContent(rows.key, rows.row, maxVersion, checked);
@@ -160,18 +196,43 @@ public final class RowRun {
         var content = UnsafeByteOperations.unsafeWrap(row);
         try {
             if (RowLayout.typeOf(key) == RowLayout.VALUE) {
-                var value = Protos.parse(StoredValue.parser(), content);
+                var value = parse(VALUES, content);
                 checkArgument(
                         value.getVersion() > 0 && value.getVersion() <= maxVersion, "a key has an invalid version");
                 checkArgument(value.getType() != ValueType.UNRECOGNIZED, "a key has an unknown type");
                 if (value.getFields() > 0) {
                     checked.setHasCollections(true);
+                    checkDeclaredLength(value);
                 }
             } else if (row.length > 0) {
-                Protos.parse(StoredField.parser(), content);
+                parse(FIELDS, content);
             }
         } catch (InvalidProtocolBufferException malformed) {
             throw new IllegalArgumentException("a row does not decode", malformed);
+        }
+    }
+
+    private static <T extends Message> T parse(Parser<T> parser, ByteString row) throws InvalidProtocolBufferException {
+        T parsed = Protos.parse(parser, row);
+        checkArgument(row.size() - parsed.getSerializedSize() <= MAX_UNKNOWN_BYTES, "a row has unknown fields");
+        return parsed;
+    }
+
+    /** A read of a string or a JSON document allocates the length in its header, whatever rows the key has. */
+    private static void checkDeclaredLength(StoredValue header) {
+        boolean isJson = header.getType() == ValueType.VALUE_TYPE_JSON;
+        if (isJson || Chunks.isChunked(header)) {
+            int at = isJson ? RowLayout.GENERATION_BYTES : 0;
+            checkArgument(header.getValue().size() >= at + Integer.BYTES, "a key has no length");
+            long length = BigEndian.decode(header.getValue(), at, Integer.BYTES);
+            long limit = Chunks.isLargeBitmap(header)
+                    ? Chunks.MAX_LENGTH
+                    : Math.min(SizeLimits.MAX_VALUE, HeapShare.CLIENTS.bytes() / 2);
+            checkArgument(
+                    length <= limit,
+                    "a value has %s bytes, but a node with this heap can read at most %s; give the nodes a larger heap",
+                    length,
+                    limit);
         }
     }
 }

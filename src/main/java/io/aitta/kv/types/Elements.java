@@ -53,8 +53,6 @@ public final class Elements {
      */
     public static final Comparator<ByteString> ORDER = Elements::compare;
 
-    private static final int GENERATION_BYTES = Short.BYTES;
-
     /**
      * Up to this many rows are deleted one by one, and more with a range tombstone. Range tombstones are avoided for
      * small deletions because each one slows down reads until it is compacted.
@@ -122,7 +120,7 @@ public final class Elements {
         this.key = key;
         this.type = type;
         int generationBytes = isRaw ? 0 : generationBytes(type);
-        var stored = header != null ? header.getValue() : BigEndian.encode(keys.version(), GENERATION_BYTES);
+        var stored = header != null ? header.getValue() : BigEndian.encode(keys.version(), RowLayout.GENERATION_BYTES);
         generation = stored.substring(0, Math.min(generationBytes, stored.size()));
         prefix = RowLayout.field(key, generation);
         // A new collection reads no other rows, and must not keep the draft that it replaces on the heap.
@@ -149,7 +147,9 @@ public final class Elements {
     }
 
     public static int generationBytes(ValueType type) {
-        return type == ValueType.VALUE_TYPE_HASH || type == ValueType.VALUE_TYPE_STRING ? 0 : GENERATION_BYTES;
+        return type == ValueType.VALUE_TYPE_HASH || type == ValueType.VALUE_TYPE_STRING
+                ? 0
+                : RowLayout.GENERATION_BYTES;
     }
 
     /**

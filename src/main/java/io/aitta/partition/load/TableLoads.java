@@ -34,6 +34,7 @@ import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -97,8 +98,12 @@ public record TableLoads(
         }
     }
 
-    /** Checks the run on the calling thread, which takes a few milliseconds. */
-    public CompletionStage<LoadProgress> append(AppendRunRequest request, long deadlineNanos) {
+    /**
+     * Checks the run on the calling thread, which takes a few milliseconds.
+     *
+     * @param memory see {@link RowRun#check}
+     */
+    public CompletionStage<LoadProgress> append(AppendRunRequest request, long deadlineNanos, LongConsumer memory) {
         LoadInfo load = find(topology.get(), request.getTable(), request.getGeneration());
         PartitionInfo partition = partitionOf(load, request.getPartition());
         var calls = new LoadCalls(partitions, deadlineNanos);
@@ -106,15 +111,16 @@ public record TableLoads(
             return calls.stateOf(partition.id()).thenApply(LoadState::getProgress);
         }
         require(!load.isMerge(), "a merge takes only the rows of its table");
-        var run = check(request.getRun(), partition, load)
+        var run = check(request.getRun(), partition, load, memory)
                 .setAfter(request.getAfter())
                 .setIsLast(request.getIsLast());
         return calls.send(partition.id(), Operation.newBuilder().setRun(run));
     }
 
-    private static LoadedRun.Builder check(ByteString run, PartitionInfo partition, LoadInfo load) {
+    private static LoadedRun.Builder check(
+            ByteString run, PartitionInfo partition, LoadInfo load, LongConsumer memory) {
         try {
-            return RowRun.check(run, partition.slots(), load.version());
+            return RowRun.check(run, partition.slots(), load.version(), memory);
         } catch (IllegalArgumentException malformed) {
             throw new LoadFailure(ErrorReason.MALFORMED_REQUEST, "the run is malformed: " + malformed.getMessage());
         }
@@ -148,7 +154,7 @@ public record TableLoads(
     private CompletionStage<LoadProgress> copy(
             LoadInfo load, RunResponse read, RowTotals after, int runs, LoadCalls calls) {
         PartitionInfo target = partitionOf(load, 0);
-        var run = check(read.getRun(), target, load)
+        var run = check(read.getRun(), target, load, bytes -> {})
                 .setAfter(after)
                 .setIsLast(read.getNext().isEmpty());
         var appended = calls.send(target.id(), Operation.newBuilder().setRun(run));

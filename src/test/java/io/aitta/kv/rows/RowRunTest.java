@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.LoadedRun;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ValueType;
+import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 
 class RowRunTest {
@@ -21,8 +24,12 @@ class RowRunTest {
         return run.build();
     }
 
+    private static LoadedRun.Builder check(ByteString run) {
+        return RowRun.check(run, SlotRange.ALL, 7, bytes -> {});
+    }
+
     private static void assertRejected(ByteString run, String problem) {
-        assertThatThrownBy(() -> RowRun.check(run, SlotRange.ALL, 7))
+        assertThatThrownBy(() -> check(run))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining(problem);
     }
@@ -42,10 +49,44 @@ class RowRunTest {
     }
 
     @Test
+    void rejectsAHeaderWhoseLengthWouldExhaustTheHeapOfAReader() {
+        var header = StoredValue.newBuilder().setVersion(7).setFields(1).setValue(Chunks.metadata(300 << 20));
+        header.setType(ValueType.VALUE_TYPE_STRING);
+        assertRejected(run(RowLayout.value(KEY), header.build().toByteArray()), "can read at most");
+
+        header.setValue(Chunks.metadata(300 << 20, true));
+        assertThat(check(run(RowLayout.value(KEY), header.build().toByteArray()))
+                        .getHasCollections())
+                .isTrue();
+
+        header.setType(ValueType.VALUE_TYPE_JSON).setValue(BigEndian.encode(300 << 20, 6));
+        assertRejected(run(RowLayout.value(KEY), header.build().toByteArray()), "can read at most");
+    }
+
+    @Test
+    void aLoggedRunExpandsToAtMostTwiceTheTargetSize() {
+        var small = run(RowLayout.value(KEY), rowOfZeros(RowRun.TARGET_BYTES));
+        assertThat(check(small).getRows()).isEqualTo(small);
+
+        for (int size = 5 << 20; size < (5 << 20) + 255; size += 51) {
+            byte[] row = rowOfZeros(size);
+            var logged = check(run(RowLayout.value(KEY), row)).getRows();
+            assertThat(logged.size()).isGreaterThan(size);
+            var rows = new RowRun.Reader(logged);
+            assertThat(rows.next() && Arrays.equals(rows.row(), row)).isTrue();
+        }
+    }
+
+    private static byte[] rowOfZeros(int bytes) {
+        var zeros = ByteString.copyFrom(new byte[bytes]);
+        return StoredValue.newBuilder().setVersion(7).setValue(zeros).build().toByteArray();
+    }
+
+    @Test
     void rejectsARunThatIsCutOffAnywhere() {
         var run = run(RowLayout.value(KEY), VALUE);
 
-        assertThat(RowRun.check(run, SlotRange.ALL, 7).getTotals().getKeys()).isOne();
+        assertThat(check(run).getTotals().getKeys()).isOne();
         for (int length = 0; length < run.size(); length++) {
             assertRejected(run.substring(0, length), length < Integer.BYTES ? "length" : "decompress");
         }

@@ -129,31 +129,32 @@ final class ShellLoadTool {
 
     /** Unlike the real command, this one continues if another is ahead, so that the two keep competing. */
     private CompletionStage<Void> append(AppendRunRequest request, List<Map.Entry<byte[], byte[]>> rows) {
-        return call(node -> node.steps().append(request, node.deadline())).thenCompose(progress -> {
-            int from = (int) progress.getTotals().getRows();
-            loads.model.check(
-                    from >= request.getAfter().getRows()
-                            && progress.getTotals().equals(totalsOf(rows.subList(0, from))),
-                    "the progress is %s after %s",
-                    progress,
-                    request.getAfter());
-            if (progress.getIsComplete()) {
-                return completedFuture(null);
-            }
-            if (request.getRun().isEmpty() && from > 0) {
-                loads.note(Situation.RESUMED_HALFWAY);
-            }
-            int to = Math.min(rows.size(), from + 1 + world.random.nextInt(4));
-            var run = new RowRun.Builder();
-            rows.subList(from, to).forEach(row -> run.put(row.getKey(), row.getValue()));
-            return append(
-                    request.toBuilder()
-                            .setAfter(progress.getTotals())
-                            .setRun(run.build())
-                            .setIsLast(to == rows.size())
-                            .build(),
-                    rows);
-        });
+        return call(node -> node.steps().append(request, node.deadline(), bytes -> {}))
+                .thenCompose(progress -> {
+                    int from = (int) progress.getTotals().getRows();
+                    loads.model.check(
+                            from >= request.getAfter().getRows()
+                                    && progress.getTotals().equals(totalsOf(rows.subList(0, from))),
+                            "the progress is %s after %s",
+                            progress,
+                            request.getAfter());
+                    if (progress.getIsComplete()) {
+                        return completedFuture(null);
+                    }
+                    if (request.getRun().isEmpty() && from > 0) {
+                        loads.note(Situation.RESUMED_HALFWAY);
+                    }
+                    int to = Math.min(rows.size(), from + 1 + world.random.nextInt(4));
+                    var run = new RowRun.Builder();
+                    rows.subList(from, to).forEach(row -> run.put(row.getKey(), row.getValue()));
+                    return append(
+                            request.toBuilder()
+                                    .setAfter(progress.getTotals())
+                                    .setRun(run.build())
+                                    .setIsLast(to == rows.size())
+                                    .build(),
+                            rows);
+                });
     }
 
     /** Some of the keys expire during the load. No sweeper may remove them before the switch. */

@@ -42,7 +42,7 @@ class KeyLoadTest {
             var run = new RowRun.Builder();
             keys.rows(7, NOW, (key, problem) -> malformed.add(key.toStringUtf8()))
                     .write(SlotRange.ALL, run);
-            return RowRun.check(run.build(), SlotRange.ALL, 7).getTotals();
+            return RowRun.check(run.build(), SlotRange.ALL, 7, bytes -> {}).getTotals();
         }
     }
 

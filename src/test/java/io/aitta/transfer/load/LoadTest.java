@@ -35,6 +35,7 @@ import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -234,6 +235,19 @@ class LoadTest extends SingleNodeFixture {
         assertThatThrownBy(() -> redis.run("SELECT 8")).hasMessageStartingWith("LOADING");
         run("table cancel-load 8");
         redis.run("SELECT 8");
+    }
+
+    @Test
+    void aRunThatExpandsBeyondTheRequestLimitIsRejectedBeforeItIsDecompressed() {
+        var load = begin(LoadMode.LOAD_MODE_OVERWRITE, node).load();
+        int length = node.describe(TABLE).getLimits().getRequestBytes() + (2 << 20);
+        var run = ByteBuffer.allocate(length / 200).putInt(0, length);
+        var request = AppendRunRequest.newBuilder()
+                .setTable(TABLE)
+                .setGeneration(load.getTable().getCreatedEpoch())
+                .setRun(ByteString.copyFrom(run));
+
+        assertThatThrownBy(() -> node.append(request.build())).hasMessageContaining("a run expands to " + length);
     }
 
     @Test

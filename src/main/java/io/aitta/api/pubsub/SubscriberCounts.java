@@ -28,8 +28,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SubscriberCounts implements Broadcaster.Listener {
     private static final int ENTRY_BYTES = 320;
-    /** The heap size of a compiled pattern, for each of its bytes. */
-    private static final int PATTERN_BYTES = 80;
 
     private final NodeId self;
     private final Broadcaster broadcaster;
@@ -178,8 +176,9 @@ public final class SubscriberCounts implements Broadcaster.Listener {
             var named = topicsOf(subscriber.getKind());
             var name = subscriber.getName();
             boolean isPattern = subscriber.getKind() == Subscriber.Kind.PATTERN;
-            long size =
-                    ENTRY_BYTES + subscriber.getSerializedSize() + (isPattern ? (long) PATTERN_BYTES * name.size() : 0);
+            long size = ENTRY_BYTES
+                    + subscriber.getSerializedSize()
+                    + (isPattern ? (long) Glob.HEAP_BYTES_PER_BYTE * name.size() : 0);
             var topic = named.get(name);
             var subscribers = new HashMap<Subscriber, Integer>(topic == null ? Map.of() : topic.subscribers());
             if (!subscribers.containsKey(subscriber) && (count < 0 || bytes + size > maxBytes)) {

@@ -2,11 +2,9 @@ package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
 import java.io.ByteArrayOutputStream;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
-import java.util.List;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A pattern for keys with {@code *}, {@code ?}, {@code [a-c]} and {@code [^a]}. A backslash makes the next character
@@ -23,44 +21,59 @@ public final class Glob {
     /** See {@link #limitedMatcher}. That is 134 million comparisons, or a few seconds on a slow machine. */
     private static final int MAX_CHECKS = 8_192;
 
+    /** The most heap that a compiled pattern takes for each byte of its text. */
+    public static final int HEAP_BYTES_PER_BYTE = 4;
+
+    private static final char STAR = 256;
+    private static final char SET = 257;
+
     public static final Glob ALL = new Glob(new byte[] {'*'});
 
-    private final byte[] pattern;
-    /** For each element of the pattern, the set of byte values that it matches; null stands for {@code *}. */
-    private final List<@Nullable BitSet> elements = new ArrayList<>();
+    /**
+     * The elements of the pattern, compact because one request may have thousands of patterns. An element is a byte value,
+     * {@link #STAR}, or {@link #SET} plus n. A set is followed by the n ascending byte values at which its ranges begin and end.
+     */
+    private final char[] program;
 
     /** @throws RedisException if the pattern is too long */
     public Glob(byte[] pattern) {
         if (pattern.length > MAX_BYTES) {
             throw RedisException.tooLarge("pattern", MAX_BYTES);
         }
-        this.pattern = pattern;
+        var compiled = new StringBuilder(pattern.length);
+        var set = new BitSet();
         for (int p = 0; p < pattern.length; ) {
-            p = read(p);
+            byte first = pattern[p++];
+            if (first == '*') {
+                compiled.append(STAR);
+            } else if (first == '?') {
+                compiled.append((char) (SET + 1)).append('\0');
+            } else if (first == '[') {
+                set.clear();
+                p = readSet(pattern, p, set);
+                appendSet(set, compiled);
+            } else {
+                compiled.append((char) ((first == '\\' && p < pattern.length ? pattern[p++] : first) & 0xff));
+            }
         }
+        program = compiled.toString().toCharArray();
     }
 
-    /** Parses the pattern's element at position {@code p}, and returns the position after that element. */
-    private int read(int p) {
-        if (pattern[p] == '*') {
-            elements.add(null);
-            return p + 1;
+    private static void appendSet(BitSet set, StringBuilder compiled) {
+        if (set.cardinality() == 1) {
+            compiled.append((char) set.nextSetBit(0));
+            return;
         }
-        var bytes = new BitSet(256);
-        elements.add(bytes);
-        if (pattern[p] == '[') {
-            return readSet(p + 1, bytes);
+        int start = compiled.length();
+        compiled.append(SET);
+        for (int from = set.nextSetBit(0); from >= 0; from = set.nextSetBit(set.nextClearBit(from))) {
+            compiled.append((char) from).append((char) set.nextClearBit(from));
         }
-        if (pattern[p] == '?') {
-            bytes.set(0, 256);
-            return p + 1;
-        }
-        int meant = pattern[p] == '\\' && p + 1 < pattern.length ? p + 1 : p;
-        bytes.set(pattern[meant] & 0xff);
-        return meant + 1;
+        compiled.setCharAt(start, (char) (SET + compiled.length() - start - 1));
     }
 
-    private int readSet(int p, BitSet bytes) {
+    /** Parses the set whose content begins at position {@code p}, and returns the position after that set. */
+    private static int readSet(byte[] pattern, int p, BitSet bytes) {
         int at = p;
         boolean not = at < pattern.length && pattern[at] == '^';
         if (not) {
@@ -88,17 +101,14 @@ public final class Glob {
     }
 
     public boolean isAll() {
-        return elements.size() == 1 && elements.get(0) == null;
+        return program.length == 1 && program[0] == STAR;
     }
 
     /** Returns the longest prefix that every match must have; may be empty. */
     public byte[] prefix() {
         var prefix = new ByteArrayOutputStream();
-        for (BitSet bytes : elements) {
-            if (bytes == null || bytes.cardinality() != 1) {
-                break;
-            }
-            prefix.write(bytes.nextSetBit(0));
+        for (int p = 0; p < program.length && program[p] < STAR; p++) {
+            prefix.write(program[p]);
         }
         return prefix.toByteArray();
     }
@@ -133,11 +143,11 @@ public final class Glob {
             if (steps % STEPS_PER_CHECK == 0) {
                 checkTime.run();
             }
-            if (p < elements.size() && elements.get(p) == null) {
+            if (p < program.length && program[p] == STAR) {
                 afterStar = ++p;
                 starMatchedTo = t;
-            } else if (p < elements.size() && elements.get(p).get(text[t] & 0xff)) {
-                p++;
+            } else if (p < program.length && accepts(p, (char) (text[t] & 0xff))) {
+                p = after(p);
                 t++;
             } else if (afterStar >= 0) {
                 // Let the last star match one more byte. Everything before the star stays matched.
@@ -147,9 +157,23 @@ public final class Glob {
                 return false;
             }
         }
-        while (p < elements.size() && elements.get(p) == null) {
+        while (p < program.length && program[p] == STAR) {
             p++;
         }
-        return p == elements.size();
+        return p == program.length;
+    }
+
+    /** The position in the program after the element at {@code p}. */
+    private int after(int p) {
+        return p + 1 + Math.max(0, program[p] - SET);
+    }
+
+    private boolean accepts(int p, char value) {
+        if (program[p] < SET) {
+            return program[p] == value;
+        }
+        // A value is in the set if an odd number of bounds is at or below it.
+        int found = Arrays.binarySearch(program, p + 1, after(p), value);
+        return ((found >= 0 ? found + 1 : -found - 1) - (p + 1)) % 2 == 1;
     }
 }

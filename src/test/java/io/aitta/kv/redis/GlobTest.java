@@ -36,6 +36,13 @@ class GlobTest {
         "[\\]a]?, ]x, true",
         "[^\\]a]?, ]x, false",
         "[, a, false",
+        "[b-df]x, ax, false",
+        "[b-df]x, bx, true",
+        "[b-df]x, dx, true",
+        "[b-df]x, ex, false",
+        "[b-df]x, fx, true",
+        "[b-df]x, gx, false",
+        "?[^a], \u00ff\u00ff, true",
         "a\\, a\\, true",
         "foo*, foo, true",
     })

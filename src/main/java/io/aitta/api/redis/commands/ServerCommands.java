@@ -131,7 +131,6 @@ public final class ServerCommands {
                     throw request.wrongSubcommandArity();
                 }
                 var settings = settings(request);
-                // Compile one pattern at a time, because a compiled pattern is 80 times as large as its text.
                 var names = request.from(2).stream()
                         .map(pattern -> new Glob(
                                 Ascii.toLowerCase(pattern.toStringUtf8()).getBytes(StandardCharsets.UTF_8)))

@@ -10,8 +10,6 @@ import org.jspecify.annotations.Nullable;
 /** One client's subscription to a channel or a pattern. */
 public final class Subscription {
     private static final int OVERHEAD_BYTES = 640;
-    /** The heap size of a compiled pattern, for each of its bytes. */
-    private static final int PATTERN_BYTES = 80;
 
     public enum Kind {
         CHANNEL(""),
@@ -59,7 +57,9 @@ public final class Subscription {
     }
 
     int heapBytes() {
-        return OVERHEAD_BYTES + counted.getSerializedSize() + (pattern == null ? 0 : name.size() * PATTERN_BYTES);
+        return OVERHEAD_BYTES
+                + counted.getSerializedSize()
+                + (pattern == null ? 0 : name.size() * Glob.HEAP_BYTES_PER_BYTE);
     }
 
     /** Whether this subscription could match some channel whose name begins with the prefix. */

@@ -251,10 +251,7 @@ public final class DataCommands {
             if (bytes > maxBytes) {
                 throw Rejected.resultsTooLarge(maxBytes);
             }
-            if (keys.isReadOnly()) {
-                // Many reads run at once. A write's reply is claimed with its log entry.
-                keys.hold(replyBytes);
-            }
+            keys.hold(replyBytes);
         }
         return replies.build();
     }

@@ -126,10 +126,7 @@ final class Transactions {
                 if (resultBytes > KeySpace.maxBytes(writes.table())) {
                     throw Rejected.resultsTooLarge(KeySpace.maxBytes(writes.table()));
                 }
-                if (keys.isReadOnly()) {
-                    // Many reads run at once. A write's results are claimed with its log entry.
-                    keys.hold(result.getSerializedSize());
-                }
+                keys.hold(result.getSerializedSize());
                 response.addResults(result);
             } catch (Rejected rejected) {
                 throw rejected.in("operation " + response.getResultsCount() + " of the " + (succeeded ? "then" : "else")

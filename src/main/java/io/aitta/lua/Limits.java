@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -108,6 +109,12 @@ public final class Limits {
 
     private long usedBytes;
 
+    /** See {@link Sandbox#chargeHeapTo}. */
+    private LongConsumer heap = bytes -> {};
+
+    /** What the running script has charged to {@link #heap}. */
+    private long chargedHeapBytes;
+
     /** The total bytes that the script may hold before it must claim more {@link SharedMemory}. */
     private long grantedBytes = INCREMENT_BYTES;
 
@@ -144,6 +151,11 @@ public final class Limits {
         bufferBytes = Math.max(BUFFER_BYTES, bytes / 2);
     }
 
+    void chargeHeapTo(LongConsumer memory) {
+        heap = memory;
+        chargedHeapBytes = 0;
+    }
+
     void setExpendable(boolean expendable) {
         isExpendable = expendable;
     }
@@ -178,6 +190,7 @@ public final class Limits {
     synchronized void stop() {
         // An idle sandbox must not keep the node of its last script reachable.
         limitNanos = () -> 0;
+        chargeHeapTo(bytes -> {});
         threads.clear();
     }
 
@@ -291,6 +304,7 @@ public final class Limits {
     /** Called before a {@link Buffer} grows to this size. */
     void reserveBuffer(int bytes) {
         checkBuffer(bytes);
+        reserveHeap((long) BUFFER_COPIES * bytes);
         mayHold(usedBytes(), (long) BUFFER_COPIES * bytes);
         check();
     }
@@ -310,7 +324,21 @@ public final class Limits {
         return !isAborted();
     }
 
-    void checkBuffer(int bytes) {
+    /** See {@link LuaStack#reserveHeap}. */
+    void reserveHeap(long bytes) {
+        if (bytes > chargedHeapBytes) {
+            heap.accept(bytes - chargedHeapBytes);
+            chargedHeapBytes = bytes;
+        }
+    }
+
+    /** Called before a Lua string of this size is copied to the heap, where most callers copy it once more. */
+    void reserveCopy(int bytes) {
+        checkBuffer(bytes);
+        reserveHeap(2L * bytes);
+    }
+
+    private void checkBuffer(int bytes) {
         if (bytes > bufferBytes) {
             throw new Exceeded("the limit of " + (bufferBytes >> 20)
                     + " MiB for a string in a library function (half of aitta.limits.request-bytes)");

@@ -56,6 +56,14 @@ public final class LuaStack {
         limits.check();
     }
 
+    /**
+     * Charges the heap that the running function needs in all. A function drops that memory when it returns, so a script is
+     * charged only for the largest of its calls.
+     */
+    public void reserveHeap(long bytes) {
+        limits.reserveHeap(bytes);
+    }
+
     public int size() {
         return (int) LuaApi.lua_gettop.call(thread);
     }

@@ -12,7 +12,7 @@ record NativeString(long address, int length, Limits limits) {
 
     byte[] bytes(int from, int to) {
         Objects.checkFromToIndex(from, to, length);
-        limits.checkBuffer(to - from);
+        limits.reserveCopy(to - from);
         byte[] bytes = new byte[to - from];
         LuaApi.MEMORY.getByteArray(address + from, bytes, 0, bytes.length);
         return bytes;

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -157,6 +158,15 @@ public final class Sandbox implements AutoCloseable {
      */
     public void setExpendable(boolean isExpendable) {
         limits.setExpendable(isExpendable);
+    }
+
+    /**
+     * Sets who pays for the strings that the next script copies to the Java heap.
+     *
+     * @param memory is called with the bytes that are about to be allocated. An exception from it aborts the script
+     */
+    public void chargeHeapTo(LongConsumer memory) {
+        limits.chargeHeapTo(memory);
     }
 
     /** The duration of the last {@link #run}. */

@@ -20,7 +20,11 @@ import org.apache.pekko.util.ByteString;
 
 /** Server reflection (v1alpha), implemented by Pekko gRPC. A stream is reset if its input exceeds a size limit. */
 final class Reflection {
-    private static final int MAX_BYTES = 256 << 10;
+    /** Enough for hundreds of lookups. */
+    private static final int MAX_BYTES = 32 << 10;
+
+    /** Pekko gRPC decodes the requests, and an unknown field of four bytes takes a few hundred bytes of heap. */
+    private static final int DECODED_BYTES_PER_BYTE = 64;
 
     private final String prefix = "/" + ServerReflection$.MODULE$.name() + "/";
     private final Function<HttpRequest, CompletionStage<HttpResponse>> handler;
@@ -67,7 +71,7 @@ final class Reflection {
     /** Strips the encoding headers, which would enable unbounded compression and decompression. */
     CompletionStage<HttpResponse> handle(HttpRequest request, Http2Streams.Stream stream) throws Exception {
         // Pekko gRPC does not expose its buffer size, so charge the worst case for both request and response.
-        stream.memory().add(2 * MAX_BYTES);
+        stream.memory().add(DECODED_BYTES_PER_BYTE * MAX_BYTES);
         HttpRequest bounded = (HttpRequest) request.removeHeader("grpc-encoding")
                 .removeHeader("grpc-accept-encoding")
                 .transformEntityDataBytes(

@@ -25,6 +25,9 @@ record JsonCodec(ApiRoute route, List<String> variables, List<Pair<String, Strin
     /** The heap for a JSON object in the parsers' trees, and for its message. */
     private static final int BYTES_PER_OBJECT = 400;
 
+    /** The same for any other value, each of which follows a comma unless it is the first in its object or array. */
+    private static final int BYTES_PER_VALUE = 100;
+
     @Override
     public int maxBodyBytes() {
         return MAX_BODY_BYTES;
@@ -40,8 +43,10 @@ record JsonCodec(ApiRoute route, List<String> variables, List<Pair<String, Strin
     @Override
     public Message request(ByteString body, Reservation memory) {
         String text = body.toStringUtf8();
-        long objects = text.chars().filter(c -> c == '{' || c == '[').count();
-        memory.require((long) COPIES * body.size() + BYTES_PER_OBJECT * objects);
+        long treeBytes = text.chars()
+                .mapToLong(c -> c == '{' || c == '[' ? BYTES_PER_OBJECT : c == ',' ? BYTES_PER_VALUE : 0)
+                .sum();
+        memory.require((long) COPIES * body.size() + treeBytes);
         return RequestReader.read(route, variables, query, text);
     }
 

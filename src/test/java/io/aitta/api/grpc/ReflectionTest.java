@@ -8,6 +8,7 @@ import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.UnknownFieldSet;
 import grpc.reflection.v1alpha.reflection.ReflectionProto;
 import io.aitta.api.ApiException;
 import io.aitta.api.Eventually;
@@ -21,6 +22,7 @@ import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -105,6 +107,16 @@ class ReflectionTest {
         client.ask(new byte[10 << 20]);
         Eventually.holds(() -> assertThat(client.ended).isNotNull());
         assertThat(Status.fromThrowable(client.ended).getCode()).isEqualTo(Status.Code.CANCELLED);
+    }
+
+    @Test
+    void aRequestWithManyUnknownFieldsIsNotDecoded() {
+        var fields = UnknownFieldSet.newBuilder();
+        IntStream.range(1_000, 50_000).forEach(number -> fields.mergeVarintField(number, 0));
+        var client = new Client();
+        client.ask(fields.build().toByteArray());
+        Eventually.holds(() -> assertThat(client.ended).isNotNull());
+        assertThat(client.responses).isEmpty();
     }
 
     private final class Client implements StreamObserver<byte[]> {

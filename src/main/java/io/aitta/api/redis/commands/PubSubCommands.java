@@ -178,10 +178,11 @@ public final class PubSubCommands {
         var query = Broadcast.newBuilder().setTable(request.client.table());
         request.from(2).forEach(Publications::channel);
         boolean isPerNode = RedisQueries.isPerNode(request);
-        request.services.node().broadcaster().requireCapacity();
         return new Plan.Async(() -> {
             var elements = new ArrayList<CompletableFuture<Reply>>();
             for (var name : request.from(2)) {
+                // Each of up to a million names is a message of its own.
+                request.services.node().broadcaster().requireCapacity();
                 var channel = Publication.newBuilder().setChannel(name).setSharded(sharded);
                 elements.add(CompletableFuture.completedFuture(Reply.bulk(name)));
                 query.setCountSubscribers(channel);

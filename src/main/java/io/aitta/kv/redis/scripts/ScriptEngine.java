@@ -5,7 +5,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
-import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
@@ -76,6 +75,7 @@ final class ScriptEngine {
         engine.keys = keys;
         engine.replies = new LuaReplies(keys, call.maxBytes());
         engine.sandbox.allowRequestsOf(call.maxBytes());
+        engine.sandbox.chargeHeapTo(keys::hold);
         engine.sandbox.setExpendable(keys.isTrial());
         engine.sandbox.seedRandom(keys.random().nextLong());
         try {
@@ -223,9 +223,8 @@ final class ScriptEngine {
             if (bytes > call().maxBytes()) {
                 throw new Limits.Exceeded("the limit of " + call().maxBytes() + " bytes for a command");
             }
-            if (argument.size() > SizeLimits.FIELDS_READ) {
-                keys().hold(argument.size());
-            }
+            // All arguments may be the same Lua string.
+            stack.reserveHeap(bytes);
             command.addArguments(argument);
         }
         return command.build();

@@ -359,8 +359,8 @@ public final class BitCommands {
         long work = 0;
         for (var key : sources.subList(1, sources.size())) {
             byte[] source = operands.read(key).toByteArray();
-            rest = Arrays.copyOf(rest, Math.max(rest.length, source.length));
-            repeated = operator == Operator.ONE ? Arrays.copyOf(repeated, rest.length) : repeated;
+            rest = padded(rest, source.length);
+            repeated = operator == Operator.ONE ? padded(repeated, rest.length) : repeated;
             work += rest.length;
             if (work > MAX_WORK_BYTES) {
                 throw RedisException.tooLarge("input of BITOP", MAX_WORK_BYTES);
@@ -373,10 +373,14 @@ public final class BitCommands {
                 rest[i] = (byte) operator.accumulate(rest[i], next);
             }
         }
-        result = Arrays.copyOf(result, rest.length);
+        result = padded(result, rest.length);
         for (int i = 0; i < result.length; i++) {
             result[i] = (byte) operator.finish(result[i], rest[i], i < repeated.length ? repeated[i] : 0);
         }
         return result;
+    }
+
+    private static byte[] padded(byte[] bytes, int length) {
+        return bytes.length >= length ? bytes : Arrays.copyOf(bytes, length);
     }
 }

@@ -52,7 +52,7 @@ final class LcsCommand implements Action {
         var first = string(keys, 1);
         var common = ByteString.EMPTY;
         var indexes = Replies.array();
-        for (var match : matches(first.toByteArray(), string(keys, 2).toByteArray())) {
+        for (var match : matches(first, string(keys, 2), keys)) {
             common =
                     first.substring(match.inFirst, match.inFirst + match.length).concat(common);
             if (match.length >= minMatchLength) {
@@ -87,7 +87,18 @@ final class LcsCommand implements Action {
      * Returns the runs of the longest common subsequence, from the last to the first, which is the order of Redis's
      * reply.
      */
-    private static List<Match> matches(byte[] a, byte[] b) {
+    private static List<Match> matches(ByteString first, ByteString second, KeySpace keys) {
+        long cells = (long) first.size() * second.size();
+        if (cells > MAX_CELLS) {
+            throw RedisException.tooLarge("product of the strings' lengths", MAX_CELLS);
+        } else if (cells == 0) {
+            // That limit does not bound the other string.
+            return List.of();
+        }
+        // The copies of the strings, and the table with its row of lengths.
+        keys.hold(first.size() + (1L + Integer.BYTES) * second.size() + cells / Byte.SIZE);
+        byte[] a = first.toByteArray();
+        byte[] b = second.toByteArray();
         var skipsFirst = directions(a, b);
         var matches = new ArrayList<Match>();
         for (int i = a.length - 1, j = b.length - 1; i >= 0 && j >= 0; ) {
@@ -113,9 +124,6 @@ final class LcsCommand implements Action {
      * dropping {@code b[j]}.
      */
     private static BitSet directions(byte[] a, byte[] b) {
-        if ((long) a.length * b.length > MAX_CELLS) {
-            throw RedisException.tooLarge("product of the strings' lengths", MAX_CELLS);
-        }
         var skipsFirst = new BitSet(a.length * b.length);
         int[] lengths = new int[b.length + 1];
         for (int i = 0; i < a.length; i++) {

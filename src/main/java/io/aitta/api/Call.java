@@ -3,6 +3,7 @@ package io.aitta.api;
 import com.google.common.primitives.Ints;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.common.OutsideText;
 import io.aitta.config.GrpcSettings;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.ErrorReason;
@@ -90,7 +91,7 @@ public record Call(
             } else if (name.equals("grpc-encoding") && !header.value().equals("identity")) {
                 throw ApiException.of(
                         ErrorReason.COMPRESSION_UNSUPPORTED,
-                        "messages compressed with '" + TextSanitizer.shortened(header.value())
+                        "messages compressed with '" + OutsideText.name(header.value())
                                 + "' are not supported; send them with grpc-encoding identity");
             }
         }
@@ -145,7 +146,7 @@ public record Call(
         return ApiException.inField(
                 ErrorReason.BAD_DEADLINE,
                 "grpc-timeout",
-                "grpc-timeout '" + TextSanitizer.shortened(timeout)
+                "grpc-timeout '" + OutsideText.name(timeout)
                         + "' is not 1 to 8 digits and a unit of H, M, S, m, u or n, such as 500m");
     }
 }

@@ -65,7 +65,7 @@ final class ErrorLog {
                 context.requestId(),
                 trace.isEmpty() ? "" : " of trace " + trace,
                 context.operation().name(),
-                context.table().isEmpty() ? "" : " of table " + TextSanitizer.shortened(context.table()),
+                context.table().isEmpty() ? "" : " of table " + OutsideText.name(context.table()),
                 error.code().name(),
                 error.reason(),
                 nanos / 1e6,

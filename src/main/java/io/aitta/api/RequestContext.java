@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.OutsideText;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.WriteRun;
@@ -179,7 +180,7 @@ public final class RequestContext {
     /** The client's host and name, which all connections of its pool share. */
     String clientWithoutPort() {
         String host = clientAddress.substring(0, Math.max(0, clientAddress.lastIndexOf(':')));
-        return (host + " " + TextSanitizer.shortened(clientName)).strip();
+        return (host + " " + OutsideText.name(clientName)).strip();
     }
 
     public String user() {
@@ -199,7 +200,7 @@ public final class RequestContext {
     }
 
     SlowRequest.Sender sender() {
-        return new SlowRequest.Sender((clientAddress + " " + TextSanitizer.shortened(clientName)).strip(), user);
+        return new SlowRequest.Sender((clientAddress + " " + OutsideText.name(clientName)).strip(), user);
     }
 
     /** Stores the name of the table that the request is for. */

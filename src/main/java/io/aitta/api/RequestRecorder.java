@@ -3,6 +3,7 @@ package io.aitta.api;
 import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
+import io.aitta.common.OutsideText;
 import io.aitta.metrics.CrossPartitionMeter;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Outcome;
@@ -122,7 +123,7 @@ public final class RequestRecorder {
             sampler.add(new RequestSampler.Sample(
                     nowNanos,
                     weight,
-                    TextSanitizer.shortened(context.table()),
+                    OutsideText.name(context.table()),
                     context.firstKey().map(TextSanitizer::escapedDistinctly).orElse(""),
                     context.operation().name(),
                     requireNonNullElse(context.script(), ""),
@@ -153,7 +154,7 @@ public final class RequestRecorder {
         return new SlowRequest(
                 System.currentTimeMillis(),
                 context.operation().name(),
-                TextSanitizer.shortened(context.table()),
+                OutsideText.name(context.table()),
                 context.partition() == null ? -1 : context.partition().partition(),
                 context.firstKey().map(TextSanitizer::escaped).orElse(""),
                 nanos,

@@ -2,19 +2,14 @@ package io.aitta.api;
 
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Names;
 import java.util.Locale;
 
-/** Sanitizes client-supplied text for display: limited in length, and free of control characters. */
+/** Formats binary keys for display, as {@code OutsideText} does for text: limited in length, and free of control characters. */
 public final class TextSanitizer {
     /** The maximum number of bytes that are shown. Each may take four characters. */
     private static final int BYTES_SHOWN = 40;
 
     private TextSanitizer() {}
-
-    public static String shortened(String text) {
-        return Names.shortened(text);
-    }
 
     /** Formats a key, escaping quotes, backslashes and everything but printable ASCII as {@code \xHH}. */
     public static String escaped(ByteString key) {

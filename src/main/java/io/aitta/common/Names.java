@@ -1,13 +1,11 @@
 package io.aitta.common;
 
-import com.google.common.base.CharMatcher;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** The forms of table names, and the parts of errors about names that both the API and the topology's rules report. */
 public final class Names {
-    private static final int MAX_SHOWN = 80;
     private static final int NODES_SHOWN = 10;
     private static final Pattern TABLE = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
     private static final Pattern SYSTEM_TABLE = Pattern.compile("_[A-Za-z0-9._-]{1,63}");
@@ -24,7 +22,7 @@ public final class Names {
     }
 
     public static String notATable(String name) {
-        return (name.isEmpty() ? "no table is named" : "'" + shortened(name) + "' is not a table name")
+        return (name.isEmpty() ? "no table is named" : "'" + OutsideText.name(name) + "' is not a table name")
                 + "; a name has 1 to 64 letters, digits, '-', '_' and '.', beginning with a letter or a digit";
     }
 
@@ -33,7 +31,7 @@ public final class Names {
     }
 
     public static String noSuchNode(String id, List<String> nodes) {
-        return (id.isEmpty() ? "no node is named" : "there is no node '" + shortened(id) + "'") + "; "
+        return (id.isEmpty() ? "no node is named" : "there is no node '" + OutsideText.name(id) + "'") + "; "
                 + known(nodes, "nodes", NODES_SHOWN);
     }
 
@@ -47,11 +45,5 @@ public final class Names {
                 ? "this node knows of no " + kind + " yet"
                 : "there are: " + names.stream().sorted().limit(max).collect(Collectors.joining(", "))
                         + (names.size() > max ? ", ... (" + names.size() + ")" : "");
-    }
-
-    /** A client's text for display: limited in length, and free of control characters. */
-    public static String shortened(String text) {
-        String shown = text.length() <= MAX_SHOWN ? text : text.substring(0, MAX_SHOWN) + "...";
-        return CharMatcher.javaIsoControl().replaceFrom(shown, '?');
     }
 }

@@ -34,7 +34,7 @@ public final class UserSyntax {
         String[] roleAndTables = grant.split(":", 2);
         check(
                 ROLES.contains(roleAndTables[0]),
-                "'" + Names.shortened(roleAndTables[0])
+                "'" + OutsideText.name(roleAndTables[0])
                         + "' is not a role; the roles are admin, read-write and read-only");
         if (roleAndTables.length == 2) {
             for (String tables : roleAndTables[1].split(",", -1)) {
@@ -46,7 +46,7 @@ public final class UserSyntax {
     public static void checkTables(String pattern) {
         check(
                 TABLES.matcher(pattern).matches(),
-                "'" + Names.shortened(pattern)
+                "'" + OutsideText.name(pattern)
                         + "' is not a table pattern; expected a table name, a prefix followed by '*', or '*' alone");
     }
 

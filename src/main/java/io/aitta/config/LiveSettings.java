@@ -6,7 +6,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
-import io.aitta.common.Names;
+import io.aitta.common.OutsideText;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -121,7 +121,7 @@ public final class LiveSettings {
         throw new ConfigException(
                 SettingKeys.MAPS.contains(key)
                         ? key + " needs a name, as in " + key + ".NAME"
-                        : "there is no setting " + Names.shortened(key)
+                        : "there is no setting " + OutsideText.name(key)
                                 + new ConfigKeyValidator(started.config().root())
                                         .nearest(key)
                                         .filter(known -> !known.equals(key))
@@ -235,7 +235,7 @@ public final class LiveSettings {
             try {
                 config = config.withValue(SettingKeys.pathOf(entry.getKey()), entry.getValue());
             } catch (com.typesafe.config.ConfigException.BadPath malformed) {
-                throw new ConfigException("'" + Names.shortened(entry.getKey()) + "' is not a key", malformed);
+                throw new ConfigException("'" + OutsideText.name(entry.getKey()) + "' is not a key", malformed);
             }
         }
         return Settings.read(config);

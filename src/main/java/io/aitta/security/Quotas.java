@@ -1,6 +1,6 @@
 package io.aitta.security;
 
-import io.aitta.common.Names;
+import io.aitta.common.OutsideText;
 import io.aitta.config.QuotaSettings;
 import io.aitta.config.QuotaSettings.Limit;
 import java.util.Comparator;
@@ -109,7 +109,7 @@ public final class Quotas {
         if (ofUser != null && (wait = ofUser.waitMillis()) > 0) {
             return Optional.of(new Exceeded("requests of the user '" + user + "'", wait));
         } else if (ofTable != null && (wait = ofTable.waitMillis()) > 0) {
-            return Optional.of(new Exceeded("requests to the table '" + Names.shortened(table) + "'", wait));
+            return Optional.of(new Exceeded("requests to the table '" + OutsideText.name(table) + "'", wait));
         }
         if (ofUser != null) {
             ofUser.take(keys, bytes);

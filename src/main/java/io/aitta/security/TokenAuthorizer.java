@@ -1,6 +1,6 @@
 package io.aitta.security;
 
-import io.aitta.common.Names;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.User;
@@ -181,11 +181,11 @@ public final class TokenAuthorizer implements Authorizer {
             var holder = holder();
             // System tables need the admin role, because _meta holds the token hashes and the scripts of all users.
             if (table.startsWith("_") && !holder.may(Role.ADMIN, Grant.ALL)) {
-                throw denied("lacks the role 'admin' for all tables, which the system table '" + Names.shortened(table)
+                throw denied("lacks the role 'admin' for all tables, which the system table '" + OutsideText.name(table)
                         + "' needs");
             }
             if (!holder.may(role, table)) {
-                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + Names.shortened(table) + "'";
+                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + OutsideText.name(table) + "'";
                 throw denied("lacks the role '" + role.word() + "' for " + where);
             }
         }

@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
+import io.aitta.common.OutsideText;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.Digest;
@@ -69,7 +69,7 @@ record ReplicaComparison(
             throw ApiException.inField(
                     ErrorReason.BAD_OPTION,
                     "comparison",
-                    "'" + TextSanitizer.shortened(begun)
+                    "'" + OutsideText.name(begun)
                             + "' is not a comparison; send the value of an earlier response, or none to start one");
         }
         long deadline = call.deadlineNanos();

@@ -6,9 +6,9 @@ import com.google.common.collect.Maps;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.TextSanitizer;
 import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
+import io.aitta.common.OutsideText;
 import io.aitta.config.ConfigException;
 import io.aitta.config.LiveSettings;
 import io.aitta.config.SettingKeys;
@@ -74,7 +74,7 @@ record SettingsService(
                 throw ApiException.inField(
                         ErrorReason.BAD_OPTION,
                         "prefix",
-                        "there is no setting or section " + TextSanitizer.shortened(prefix)
+                        "there is no setting or section " + OutsideText.name(prefix)
                                 + "; the prefix 'aitta' lists all settings");
             }
             nodes.stream()

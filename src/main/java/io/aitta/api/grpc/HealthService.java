@@ -1,7 +1,7 @@
 package io.aitta.api.grpc;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.TextSanitizer;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ErrorReason;
 import io.grpc.health.v1.Health;
 import io.grpc.health.v1.HealthCheckRequest;
@@ -32,7 +32,7 @@ record HealthService(BooleanSupplier ready, Set<String> services) implements Hea
         if (status == ServingStatus.SERVICE_UNKNOWN) {
             throw ApiException.of(
                     ErrorReason.SERVICE_NOT_FOUND,
-                    "there is no service '" + TextSanitizer.shortened(request.getService()) + "' here; there are "
+                    "there is no service '" + OutsideText.name(request.getService()) + "' here; there are "
                             + String.join(", ", services.stream().sorted().toList()));
         }
         return CompletableFuture.completedFuture(response(status));

@@ -2,7 +2,7 @@ package io.aitta.api.grpc;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.TextSanitizer;
+import io.aitta.common.OutsideText;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;
@@ -301,7 +301,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
                 heldBack = heldBack.concat(frame);
                 tryPull(fromEngine);
             } else if (state == State.OPEN && Http2Frames.isConnectionError(frame)) {
-                String reason = TextSanitizer.shortened(Http2Frames.reason(frame));
+                String reason = OutsideText.name(Http2Frames.reason(frame));
                 close(frame, ("HTTP/2 error " + Http2Frames.errorCode(frame) + " " + reason).strip());
             } else if (state == State.OPEN && Http2Frames.isFlowControlReset(frame)) {
                 // Close the whole connection. After such a reset the engine would keep the stream's unsent response,

@@ -8,7 +8,7 @@ import io.aitta.api.PermissionStage;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
-import io.aitta.api.TextSanitizer;
+import io.aitta.common.OutsideText;
 import io.aitta.config.GrpcSettings;
 import io.aitta.internals.GrpcWriters;
 import io.aitta.metrics.RequestMetrics;
@@ -124,8 +124,7 @@ final class RpcRouter {
         Rpc rpc = methods.get(path);
         var context = newContext(rpc == null ? unknownOperation : rpc.operation, request);
         if (rpc == null) {
-            String message =
-                    "there is no method " + TextSanitizer.shortened(path) + " here; server reflection lists all";
+            String message = "there is no method " + OutsideText.name(path) + " here; server reflection lists all";
             return reject(request, errorResponse(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
         }
         GrpcAuthorizer.CallerPermissions rights;
@@ -171,7 +170,7 @@ final class RpcRouter {
     /** Passes a request to a service that Pekko gRPC implements, for as long as the caller's token is valid. */
     CompletionStage<HttpResponse> authenticateAndHandle(
             HttpRequest request, Http2Streams.Stream stream, Http2Listener.Handler handler) throws Exception {
-        String action = TextSanitizer.shortened(request.getUri().getPathString());
+        String action = OutsideText.name(request.getUri().getPathString());
         Principal caller;
         try {
             caller = authorizer.caller(request, action);

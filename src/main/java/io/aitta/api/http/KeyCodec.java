@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.http.ApiRoute.Method;
 import io.aitta.common.DurationText;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.DeleteRequest;
 import io.aitta.proto.v1.DeleteResponse;
@@ -128,7 +128,7 @@ final class KeyCodec implements DataCodec {
                 .collect(Collectors.toList());
         if (!known.contains(name)) {
             known.add(ApiServer.TIMEOUT);
-            String shown = TextSanitizer.shortened(name);
+            String shown = OutsideText.name(name);
             throw ApiException.inField(
                     ErrorReason.BAD_FIELD,
                     shown,

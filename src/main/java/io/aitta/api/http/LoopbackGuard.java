@@ -1,7 +1,7 @@
 package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.TextSanitizer;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.Authorizer;
 import java.net.InetAddress;
@@ -54,7 +54,7 @@ public record LoopbackGuard(List<String> ownHosts, boolean everyone) implements 
                 .filter(host -> !isOurs(host))
                 .map(host -> ApiException.of(
                         ErrorReason.HOST_NOT_ALLOWED,
-                        "the host name '" + TextSanitizer.shortened(host)
+                        "the host name '" + OutsideText.name(host)
                                 + "' is not accepted; use an IP address, localhost or "
                                 + String.join(" or ", ownHosts)));
     }

@@ -15,6 +15,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.api.ApiException;
 import io.aitta.common.Exceptions;
+import io.aitta.common.OutsideText;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.HashMap;
@@ -112,7 +113,7 @@ final class RequestReader {
     private void add(String name, JsonNode value) {
         FieldDescriptor field = route.request().findFieldByName(name);
         if (field == null) {
-            throw bad(shortened(name), "there is no field '" + shortened(name) + "' here; " + known());
+            throw bad(OutsideText.name(name), "there is no field '" + OutsideText.name(name) + "' here; " + known());
         }
         if (fields.put(name, value) != null) {
             throw bad(
@@ -146,7 +147,7 @@ final class RequestReader {
                         .merge(JSON.createObjectNode().set(name, value).toString(), message);
             } catch (InvalidProtocolBufferException | IllegalStateException | UnsupportedOperationException e) {
                 // The parser throws the last two exception types for some type mismatches in nested fields.
-                throw bad(name, name + ": " + shortened(Exceptions.messageOf(e)));
+                throw bad(name, name + ": " + OutsideText.line(Exceptions.messageOf(e), 200));
             }
         });
         return message.build();
@@ -170,15 +171,11 @@ final class RequestReader {
                 && field.getType() != FieldDescriptor.Type.STRING
                 && field.getType() != FieldDescriptor.Type.BYTES
                 && LONG_NUMBER.matcher(value.textValue()).find()) {
-            throw bad(name, name + ": the number '" + shortened(value.textValue()) + "' is out of range");
+            throw bad(name, name + ": the number '" + OutsideText.name(value.textValue()) + "' is out of range");
         }
     }
 
     private static ApiException bad(String field, String message) {
         return ApiException.inField(ErrorReason.BAD_FIELD, field, message);
-    }
-
-    private static String shortened(String text) {
-        return text.length() <= 200 ? text : text.substring(0, 200) + "...";
     }
 }

@@ -11,9 +11,9 @@ import io.aitta.api.KeySlots;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.common.OutsideText;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.DividedRead;
@@ -117,8 +117,7 @@ public record RedisCalls(
             return indexInfo(request, call);
         }
         var command = find(request)
-                .orElseThrow(() ->
-                        invalid("'" + TextSanitizer.shortened(name(request)) + "' is not a Redis command on keys"));
+                .orElseThrow(() -> invalid("'" + OutsideText.name(name(request)) + "' is not a Redis command on keys"));
         var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         return CompletableFuture.completedFuture(request)
                 .thenCompose(valid -> resolve(command, valid, call))

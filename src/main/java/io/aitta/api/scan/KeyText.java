@@ -2,7 +2,7 @@ package io.aitta.api.scan;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.api.TextSanitizer;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
@@ -84,7 +84,7 @@ final class KeyText {
             throw ApiException.inField(
                     ErrorReason.BAD_RANGE,
                     field,
-                    "after a backslash comes another one, or x and two hex digits: " + TextSanitizer.shortened(text));
+                    "after a backslash comes another one, or x and two hex digits: " + OutsideText.name(text));
         }
         bytes.write(HexFormat.fromHexDigits(text, at + 2, at + 4));
         return at + 4;

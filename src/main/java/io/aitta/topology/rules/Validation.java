@@ -3,6 +3,7 @@ package io.aitta.topology.rules;
 import io.aitta.common.Feature;
 import io.aitta.common.Names;
 import io.aitta.common.NodeId;
+import io.aitta.common.OutsideText;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
 import io.aitta.proto.v1.ErrorReason;
@@ -110,7 +111,7 @@ final class Validation {
                 !ZONE.matcher(zone).matches(),
                 ErrorReason.BAD_ZONE,
                 field,
-                (zone.isEmpty() ? "no zone is named" : "'" + Names.shortened(zone) + "' is not a zone name")
+                (zone.isEmpty() ? "no zone is named" : "'" + OutsideText.name(zone) + "' is not a zone name")
                         + "; a name has 1 to 64 letters, digits, '-', '_' and '.'");
     }
 

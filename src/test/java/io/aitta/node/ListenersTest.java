@@ -3,6 +3,7 @@ package io.aitta.node;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
 import io.aitta.security.TestCa;
@@ -180,9 +181,9 @@ class ListenersTest {
         }
 
         @Override
-        public void close() throws Exception {
+        public void close() throws IOException {
             isClosed = true;
-            thread.join();
+            Uninterruptibles.joinUninterruptibly(thread);
             for (var socket : held) {
                 socket.close();
             }

@@ -19,6 +19,7 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import io.aitta.security.Tokens;
 import io.aitta.topology.Epoch;
+import io.aitta.topology.LoadInfo;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PlannedMove;
@@ -84,7 +85,10 @@ final class RandomCommands {
                     default -> new TopologyCommand.ReportRecovered(some(this::partition));
                 };
             case 6 -> recover();
-            case 7, 8 -> new TopologyCommand.ByAdmin(load(), up(), 3, random.nextInt(1_000));
+            case 7, 8 ->
+                random.nextInt(8) == 0
+                        ? overdueLoad()
+                        : new TopologyCommand.ByAdmin(load(), up(), 3, random.nextInt(1_000));
             default -> new TopologyCommand.ByAdmin(adminCommand(), up(), 3, random.nextInt(1_000));
         };
     }
@@ -164,6 +168,16 @@ final class RandomCommands {
             default -> command.setCommitSwitch(load.switchEpoch());
         }
         return command.setGeneration(load.generation()).build();
+    }
+
+    /** The supervisor's commands may also arrive after their load or attempt has ended. */
+    private TopologyCommand overdueLoad() {
+        String name = table();
+        var load = topology.load(name);
+        return random.nextBoolean()
+                ? new TopologyCommand.AbortSwitch(
+                        name, load.map(LoadInfo::switchEpoch).orElse(1L), "at random")
+                : new TopologyCommand.CancelLoad(load.map(LoadInfo::generation).orElse(1L), "at random");
     }
 
     private Message userCommand() {

@@ -369,6 +369,7 @@ class GrpcAuthorizerTest {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aRevokedUserKeepsNeitherAnUnreadSessionNorItsConnection() throws Exception {
         String passing = Tokens.create();
         var mine = new TokenAuthorizer(tokens(line("passing", passing, "admin")));

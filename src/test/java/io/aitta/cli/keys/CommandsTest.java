@@ -212,10 +212,12 @@ class CommandsTest extends SingleNodeFixture {
         assertThat(listed.remove("coordinator").at("/replicas/0"))
                 .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
         assertThat(listed)
-                .isEqualTo(tree("{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
-                        + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
-                        + "'max_value_bytes':0},'learners':{},'under_replicated':0,'sharded':true,'partitions_wanted':0,'recoveries':0,"
-                        + "'voter_zones':[],'primary_zones':[],'initial_recoveries':0,'load_source':''}"));
+                .isEqualTo(
+                        tree(
+                                "{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
+                                        + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
+                                        + "'max_value_bytes':0},'learners':{},'under_replicated':0,'sharded':true,'partitions_wanted':0,'recoveries':0,"
+                                        + "'voter_zones':[],'primary_zones':[],'initial_recoveries':0,'load_source':'','former_partitions':0}"));
         expect(shell.run("table", "drop", "t", "--yes"), 0, "table t dropped, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "drop", "t", "--yes").status()).isEqualTo(1);
         assertThat(shell.run("table", "describe", "t").status()).isEqualTo(1);

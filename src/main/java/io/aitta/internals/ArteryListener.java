@@ -15,6 +15,7 @@ import org.apache.pekko.remote.artery.tcp.ArteryTcpTransport;
 import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.Tcp.IncomingConnection;
 import org.apache.pekko.stream.scaladsl.Tcp;
 import org.apache.pekko.util.ByteString;
@@ -60,9 +61,9 @@ public final class ArteryListener {
             Consumer<IncomingConnection> acceptor) {
         Option<Tcp.ServerBinding> own = read(BINDING);
         await(own.get().unbind());
-        var binding = Tcp.get(materializer().system())
-                .bind(host, port, backlog, CollectionConverters.asScala(options).toList(), halfClose, Duration.Inf())
-                .<Tcp.IncomingConnection>asJava()
+        var connections = Tcp.get(materializer().system())
+                .bind(host, port, backlog, CollectionConverters.asScala(options).toList(), halfClose, Duration.Inf());
+        var binding = Source.fromGraph(connections)
                 .to(Sink.foreach(connection -> acceptor.accept(new IncomingConnection(connection))))
                 .run(materializer());
         try {

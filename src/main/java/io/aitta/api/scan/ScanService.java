@@ -23,7 +23,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -60,26 +59,36 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
      * long the whole stream may take.
      */
     public Source<ScanResponse, NotUsed> scan(ScanRequest request, Call call) {
-        return PageSource.of(
-                () -> new AtomicReference<>(new Scan(request, call.remainingNanos(), call.memory())),
-                current -> nextPage(current, request),
-                current -> current.get().rows.releaseSnapshots(),
-                call.memory());
+        return PageSource.of(() -> new ScanStream(request, call), ScanStream::next, ScanStream::close, call.memory());
     }
 
     /** Waits out the switch of a load. Only a scan that has sent no page can continue in the next generation. */
-    private CompletionStage<Optional<ScanResponse>> nextPage(AtomicReference<Scan> current, ScanRequest request) {
-        long deadlineNanos = System.nanoTime() + current.get().pageNanos;
-        return routing.acrossSwitch(current.get().table, deadlineNanos, routes -> {
-            var scan = current.get();
-            if (routes.tableEpoch() != scan.table.tableEpoch()) {
-                if (scan.hasSentPage) {
-                    throw Cursor.replaced(routes);
+    private final class ScanStream {
+        private final ScanRequest request;
+        private volatile Scan scan;
+
+        ScanStream(ScanRequest request, Call call) {
+            this.request = request;
+            scan = new Scan(request, call.remainingNanos(), call.memory());
+        }
+
+        CompletionStage<Optional<ScanResponse>> next() {
+            long deadlineNanos = System.nanoTime() + scan.pageNanos;
+            return routing.acrossSwitch(scan.table, deadlineNanos, routes -> {
+                if (routes.tableEpoch() != scan.table.tableEpoch()) {
+                    if (scan.hasSentPage) {
+                        throw Cursor.replaced(routes);
+                    }
+                    close();
+                    scan = new Scan(request, scan.pageNanos, scan.memory);
                 }
-                current.set(new Scan(request, scan.pageNanos, scan.memory));
-            }
-            return current.get().next(deadlineNanos);
-        });
+                return scan.next(deadlineNanos);
+            });
+        }
+
+        void close() {
+            scan.rows.releaseSnapshots();
+        }
     }
 
     /** Serves one page of a scan. The client passes the response's cursor to get the next page. */

@@ -266,7 +266,10 @@ final class Cli implements AutoCloseable {
 
     private int failed(CommandLine command, Exception e) {
         if (e instanceof CommandException failure) {
-            return fail(command, failure.status(), failure.getMessage());
+            List<String> lines = failure.lines();
+            int status = fail(command, failure.status(), lines.get(0));
+            lines.stream().skip(1).map(OutsideText::line).forEach(io.err()::println);
+            return status;
         }
         if (e instanceof AittaException failure) {
             String hint =

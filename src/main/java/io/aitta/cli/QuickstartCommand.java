@@ -106,7 +106,7 @@ final class QuickstartCommand extends CliCommand {
                     options.output(),
                     options.timeout());
             status = ReplLoop.run(io(), local);
-            cluster.crashes().forEach(this::warn);
+            cluster.crashes().stream().flatMap(String::lines).forEach(this::warn);
         }
         if (archiver.isAlive()) {
             io().err().println("writing CDS archives, once, to start faster from now on ...");

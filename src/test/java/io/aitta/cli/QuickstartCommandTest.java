@@ -30,7 +30,7 @@ class QuickstartCommandTest {
     @Test
     void aNodeThatCannotStartShowsItsLogAndNamesNoDeletedFile() {
         assertThat(errorsOfQuickstart(Map.of("AITTA_JAVA_OPTS", "-Xnonsense"), 1, QuickstartPorts.free(1)))
-                .contains("node n1 stopped with exit code 1", "Unrecognized option: -Xnonsense")
+                .contains("node n1 stopped with exit code 1", "\n  Unrecognized option: -Xnonsense")
                 .doesNotContain("node.log");
     }
 

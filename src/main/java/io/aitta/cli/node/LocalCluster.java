@@ -133,7 +133,7 @@ public final class LocalCluster implements AutoCloseable {
                 while (!isServing(channel)) {
                     checkAlive();
                     if (System.nanoTime() > deadline) {
-                        throw CommandException.rejected(
+                        throw CommandException.rejectedWithLines(
                                 withLog(node, "is not ready after " + limit.toSeconds() + " s"));
                     }
                     Thread.sleep(100);
@@ -164,7 +164,7 @@ public final class LocalCluster implements AutoCloseable {
     private synchronized void checkAlive() {
         processes.forEach((node, process) -> {
             if (!process.isAlive()) {
-                throw CommandException.rejected(exited(node, process));
+                throw CommandException.rejectedWithLines(exited(node, process));
             }
         });
     }

@@ -75,7 +75,11 @@ class RdbImportTest extends SingleNodeFixture {
     }
 
     private static String rdb(String records) {
-        String body = "REDIS0009" + records + "\377";
+        return rdb("REDIS0009", records);
+    }
+
+    private static String rdb(String header, String records) {
+        String body = header + records + "\377";
         return body + littleEndian(Crc64.update(0, ByteString.copyFrom(body, ISO_8859_1)));
     }
 
@@ -121,6 +125,7 @@ class RdbImportTest extends SingleNodeFixture {
         assertFails(rdb(good).replace("value", "valve"), "checksum is wrong");
         assertFails(rdb(good) + "*1\r\n", "append-only");
         assertFails(rdb(good + "\77" + text("new")), "has the type 63");
+        assertFails(rdb("VALKEY080", good + "\363" + text("job") + "\1\0\11"), "was receiving slots");
         assertFails(rdb(good) + rdb(good), "if files were joined");
         assertFails(rdb(good + "\372" + text("aof-base") + "\300\1"), "the base of an append-only log");
         assertFails(rdb(good + "\0" + text("long") + "\200\177\377\377\377"), "within database 3, key 'long'");

@@ -48,9 +48,6 @@ final class RdbInput {
     private final LongConsumer memory;
     private long budget;
 
-    /** Keeps the objects of tiny items within twice the size limit. */
-    private long itemsLeft;
-
     /** Supplies the input. Each byte is requested once, in order, so a source may ignore the position. */
     interface Source {
         ByteString read(long position, int count);
@@ -76,7 +73,6 @@ final class RdbInput {
         this.maxStringBytes = maxStringBytes;
         this.source = source;
         this.budget = budget;
-        this.itemsLeft = budget / (ITEM_HEAP_BYTES / 2);
         this.memory = memory;
     }
 
@@ -100,7 +96,7 @@ final class RdbInput {
     }
 
     private void charge(long itemBytes) {
-        if (itemBytes < 0 || itemBytes > budget - ITEM_OVERHEAD || --itemsLeft < 0) {
+        if (itemBytes < 0 || itemBytes > budget - ITEM_OVERHEAD) {
             throw new Rdb.TooLarge();
         }
         budget -= itemBytes + ITEM_OVERHEAD;

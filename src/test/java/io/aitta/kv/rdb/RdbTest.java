@@ -49,6 +49,14 @@ class RdbTest {
     }
 
     @Test
+    void aHashOfTinyFieldsIsDecodedIfItsRowsFitIntoTheLimit() {
+        // The type, 63 fields of one byte with empty values, and a footer. The limit allows 100 bytes for each row.
+        var payload = ByteString.copyFromUtf8("\4?" + "\1f\0".repeat(63) + "\0".repeat(10));
+
+        assertThat(Rdb.decode(payload, 63 * 100, bytes -> {}).elements()).hasSize(63);
+    }
+
+    @Test
     void aMutatedPayloadIsRejectedOrBecomesAValidValue() {
         var random = new Random(1);
         for (String payload :

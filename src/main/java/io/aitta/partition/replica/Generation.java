@@ -12,12 +12,14 @@ import java.util.function.LongPredicate;
 record Generation(
         boolean beginsWithLoad,
         BooleanSupplier isHidden,
+        BooleanSupplier isReplaced,
         LongPredicate isSealWithdrawn,
         LongPredicate isFirstSplitWithdrawn) {
     static Generation of(PartitionId id, Placements placements) {
         return new Generation(
                 placements.beginsWithLoad(id),
                 () -> placements.isHidden(id),
+                () -> placements.isReplaced(id),
                 epoch -> placements.isSealWithdrawn(id, epoch),
                 epoch -> placements.isFirstSplitWithdrawn(id, epoch));
     }

@@ -568,7 +568,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         // This node may stay reachable for several seconds, so the peers would not notice that their primary is gone.
         resigned.ifPresent(this::announceResignation);
         timers.cancelAll();
-        if (stopping.isRetired() && inFlight.areWithoutEffect()) {
+        // Not after a move: the next primary may commit these entries, and then runs the batches that were sent behind
+        // them.
+        if (local.generation.isReplaced().getAsBoolean() && inFlight.areWithoutEffect()) {
             inFlight.respondAll(new Rejection(ErrorReason.STOPPING, removed()));
         }
         requests.handleWaiting();

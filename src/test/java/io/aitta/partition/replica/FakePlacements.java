@@ -17,6 +17,13 @@ public final class FakePlacements implements Placements {
 
     public volatile Optional<NodeId> primary = Optional.empty();
 
+    public volatile boolean isReplaced;
+
+    @Override
+    public boolean isReplaced(PartitionId partition) {
+        return isReplaced;
+    }
+
     @Override
     public Set<PartitionId> heldBy(NodeId node) {
         return Set.of(PARTITION);

@@ -93,7 +93,7 @@ public final class FakeReplicas {
             ActorRef<Replica.Command> front,
             ReplicaStore store,
             NodeResources node) {
-        var current = new Generation(false, () -> false, epoch -> false, epoch -> false);
+        var current = new Generation(false, () -> false, () -> false, epoch -> false, epoch -> false);
         return ReplicaWiring.local(node, self, partition, front, store, current, () -> ClusterFacts.UNKNOWN);
     }
 

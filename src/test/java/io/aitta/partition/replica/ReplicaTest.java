@@ -14,6 +14,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.FakeHealth;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Seals;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.metrics.ReplicaMetrics;
@@ -21,9 +22,11 @@ import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.remote.RequestTransport;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.transport.FakeTransport;
 import io.aitta.partition.transport.MessageBatch.Envelope;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
@@ -409,6 +412,32 @@ class ReplicaTest {
         forwarded.expectMessageClass(Replica.Write.class);
         front.tell(Replica.Signal.STOP);
         log.expectTerminated(front);
+    }
+
+    /** The next primary may commit the entry, and then runs the batch that its lane has sent behind it. */
+    @Test
+    void anUncommittedRejectionHasAnUnknownOutcomeIfTheReplicaMoves() {
+        assertThat(retireWithUncommittedRejection()).isInstanceOf(WriteReply.Unknown.class);
+    }
+
+    @Test
+    void anUncommittedRejectionStaysARejectionIfALoadHasReplacedTheTable() {
+        placements.isReplaced = true;
+        assertThat(retireWithUncommittedRejection()).isInstanceOf(Rejection.class);
+    }
+
+    private Object retireWithUncommittedRejection() {
+        becomes(Statuses.primary(N1, 1));
+        write(1, false);
+        var outcomes = List.of(Seals.rejection(SealLevel.SEAL_LEVEL_ALL).toByteArray());
+        inFlight.propose(new Proposer.Proposal(
+                new byte[0], List.of(new Proposer.Evaluated(propose().writes().get(0), 0, outcomes)), List.of(), 0));
+        inFlight.accepted(new LogIndex(2), new Term(1));
+        front.tell(new Replica.Appended(List.of()));
+        front.tell(Replica.Signal.RETIRE);
+        passivated.receiveMessage();
+        front.tell(Replica.Signal.STOP);
+        return requester.expectMessageClass(Replica.Settled.class).response();
     }
 
     /** {@link ReplicaHost} found no replica that it had to stop first. */

@@ -5,7 +5,7 @@ import java.util.Locale;
 /**
  * Makes text from a client, a file or another server safe to show in an error, a log or a terminal. The result has a
  * limited length, and no character that could begin a line, move the cursor, or reverse the direction of the text. Such a
- * character becomes an escape, such as {@code \x0a}. Text that was cut ends with "...".
+ * character becomes an escape, such as {@code \x0a}. "..." stands for text that was cut.
  */
 public final class OutsideText {
     private static final int NAME_CHARACTERS = 80;
@@ -18,9 +18,15 @@ public final class OutsideText {
         return line(text, NAME_CHARACTERS);
     }
 
-    /** Formats a whole message, which may contain outside text anywhere. */
+    /** Formats a whole message, which may contain outside text anywhere. The middle is cut, because the end has the cause or advice. */
     public static String line(String text) {
-        return line(text, LINE_CHARACTERS);
+        int half = LINE_CHARACTERS / 2;
+        return escape(
+                text.length() <= LINE_CHARACTERS
+                        ? text
+                        : text.substring(0, half) + "..." + text.substring(text.length() - half),
+                Integer.MAX_VALUE,
+                "");
     }
 
     /** @param maxCharacters the limit of the result, not counting its last escape and the "..." */

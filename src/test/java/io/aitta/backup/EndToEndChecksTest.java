@@ -255,7 +255,10 @@ class EndToEndChecksTest extends BackupFixture {
             createTable(table, 2);
         }
 
-        assertThat(restore(target).run().warnings()).singleElement().asString().startsWith("table 'default' is kept");
+        assertThat(restore(target).run().warnings())
+                .containsExactly(
+                        "table 'single' no longer splits by itself, as in the backup",
+                        "table 'default' is kept as it is, because the restored state does not have it");
 
         assertThat(target.table("t").orElseThrow().getPartitions()).isEqualTo(3);
         assertThat(target.table("single").orElseThrow())

@@ -204,7 +204,9 @@ class ConfigCommandTest {
     @Test
     void aMergeKeepsToTheBandwidthOfLoads() {
         var table = aitta.createTable(2);
-        for (int i = 0; i < 10; i++) {
+        // Each request goes to a random node, and the limit is for each node. Of ten runs, some node gets at least
+        // four.
+        for (int i = 0; i < 20; i++) {
             table.set("k" + i, "x".repeat(1 << 20)).await();
         }
         ok("config set replica.load-bandwidth 2MiB");

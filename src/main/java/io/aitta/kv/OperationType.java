@@ -47,6 +47,11 @@ record OperationType(
         void run(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected;
     }
 
+    /** Stands for the action of an operation that the evaluator handles itself, without a view of the keys. */
+    private static final Action OF_EVALUATOR = (operation, keys, outcome) -> {
+        throw new AssertionError("the evaluator handles " + operation.getKindCase());
+    };
+
     private static final Map<KindCase, OperationType> TYPES = new EnumMap<>(KindCase.class);
 
     static {
@@ -76,18 +81,18 @@ record OperationType(
                 operation -> !operation.getMarker().isEmpty(),
                 (operation, keys, outcome) -> outcome.setMarker(true));
         addKeyless(
-                KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OperationType::neverRun);
-        addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OperationType::neverRun);
-        addKeyless(KindCase.LOCK, operation -> operation.getLock().hasTurn(), OperationType::neverRun);
+                KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OF_EVALUATOR);
+        addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OF_EVALUATOR);
+        addKeyless(KindCase.LOCK, operation -> operation.getLock().hasTurn(), OF_EVALUATOR);
         addKeyless(KindCase.UNLOCK_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
         addKeyless(KindCase.WAKE_UP_USED, operation -> true, (operation, keys, outcome) -> outcome.setCanceled(true));
-        addKeyless(KindCase.RUN, operation -> true, OperationType::neverRun);
-        addKeyless(KindCase.SEAL, operation -> true, OperationType::neverRun);
+        addKeyless(KindCase.RUN, operation -> true, OF_EVALUATOR);
+        addKeyless(KindCase.SEAL, operation -> true, OF_EVALUATOR);
         addKeyless(
                 KindCase.OPEN,
                 operation -> operation.getOpen().getCommandsList().stream().allMatch(DataCommands::isComplete),
-                OperationType::neverRun);
-        addKeyless(KindCase.KIND_NOT_SET, operation -> false, OperationType::neverRun);
+                OF_EVALUATOR);
+        addKeyless(KindCase.KIND_NOT_SET, operation -> false, OF_EVALUATOR);
     }
 
     private static void addKeyless(KindCase kind, Predicate<Operation> isComplete, Action action) {
@@ -96,6 +101,11 @@ record OperationType(
 
     static OperationType of(Operation operation) {
         return requireNonNull(TYPES.get(operation.getKindCase()));
+    }
+
+    /** Whether {@link #action} may be run. Otherwise the operation has no trial either. */
+    boolean hasAction() {
+        return action != OF_EVALUATOR;
     }
 
     /** Empty if the bytes are not a complete operation. */
@@ -163,9 +173,5 @@ record OperationType(
     private static void removeExpired(Operation operation, WriteView keys, Outcome.Builder outcome) {
         outcome.setRemoveExpired(
                 ExpiryRemoval.run(keys, operation.getRemoveExpired().getLimit()));
-    }
-
-    private static void neverRun(Operation operation, WriteView keys, Outcome.Builder outcome) {
-        throw new AssertionError("the evaluator handles " + operation.getKindCase());
     }
 }

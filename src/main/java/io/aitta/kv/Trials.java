@@ -110,7 +110,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
      */
     public Trial ofWrite(byte[] encoded, long limitNanos, WorkMemory memory) {
         return (rows, effort) -> OperationType.decode(encoded)
-                .filter(operation -> !operation.hasCancel() && !operation.hasPoll() && !operation.hasLock())
+                .filter(operation -> OperationType.of(operation).hasAction())
                 .map(operation ->
                         attempt(() -> write(operation, rows, timeLimit(operation, limitNanos, effort), memory)))
                 .orElse(Trial.End.INDEPENDENT);

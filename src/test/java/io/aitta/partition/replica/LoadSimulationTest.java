@@ -64,7 +64,7 @@ class LoadSimulationTest {
     @Test
     void reachesEverySituation() {
         var seeds = LongStream.concat(
-                        LongStream.of(113, 100, 101, 102, 104, 27, 24), LongStream.range(100, 100 + MAX_TO_FIND))
+                        LongStream.of(113, 100, 101, 104, 27, 112, 118, 151), LongStream.range(100, 100 + MAX_TO_FIND))
                 .iterator();
         var missing = EnumSet.allOf(Situation.class);
         while (!missing.isEmpty() && seeds.hasNext()) {
@@ -101,12 +101,13 @@ class LoadSimulationTest {
 
     private static long seedThatFinds(LoadBug planted) {
         return switch (planted) {
-            case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, TIME_STARTS_AGAIN, STALE_NODE_IGNORES_SEAL -> 2;
-            case EMPTINESS_IS_CHECKED_UNSEALED, WRITE_PASSES_SEAL_OF_SWITCH -> 3;
-            case MERGE_COPIES_UNSEALED, HALF_LOADED_REPLICA_SERVES -> 4;
-            case SESSION_FLOOR_IS_TIME_OF_SEAL -> 5;
-            case SEAL_MISSES_A_PARTITION -> 8;
-            case ABORTED_SWITCH_IS_COMMITTED -> 10;
+            case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, WRITE_PASSES_SEAL_OF_MERGE -> 2;
+            case STALE_NODE_IGNORES_SEAL -> 3;
+            case TIME_STARTS_AGAIN, HALF_LOADED_REPLICA_SERVES, WRITE_PASSES_SEAL_OF_SWITCH -> 4;
+            case SESSION_FLOOR_IS_TIME_OF_SEAL -> 6;
+            case EMPTINESS_IS_CHECKED_UNSEALED, MERGE_COPIES_UNSEALED -> 7;
+            case SEAL_MISSES_A_PARTITION -> 9;
+            case ABORTED_SWITCH_IS_COMMITTED -> 16;
             default -> 1;
         };
     }

@@ -82,7 +82,7 @@ class OverloadedRecoveryTest {
     void allPartitionsRecoverFromARestartOfAllNodes() {
         int count = 250;
         // The queue only lets _meta campaign first. With some seeds, its vote is split several times in a row.
-        startAndStarve(count, 2);
+        startAndStarve(count, 4);
         long terms = sumOfTerms();
 
         nodes.forEach(ShellNode::kill);

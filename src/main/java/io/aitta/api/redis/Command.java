@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A Redis command. {@code CommandTable} lists them all. Command dispatch, permissions, the reply to COMMAND and the
+ * A Redis command. {@code PortCommands} lists them all. Command dispatch, permissions, the reply to COMMAND and the
  * test of docs/reference/redis-commands.md use these properties.
  *
  * @param name in lower case

@@ -2,7 +2,7 @@
  * The Redis port, which serves the same tables with the Redis protocol. docs/reference/redis-commands.md lists the commands.
  *
  * <p>Start reading at {@link io.aitta.api.redis.server.RedisServer}, then
- * {@link io.aitta.api.redis.commands.CommandTable}.
+ * {@link io.aitta.api.redis.commands.PortCommands}.
  *
  * <p>Each package uses only those that follow it in this list:
  *
@@ -28,7 +28,7 @@
  * the primary; a read runs on any replica that may serve it, over a read-only view ({@code Queries}). In the port,
  * {@code CommandPlanner} makes a command a {@code Fragment} for its keys' partition, or for the coordinator if they have several, and
  * {@code FragmentQueues} keeps the fragments of a connection in order. {@code MULTI} is one operation with several
- * commands. {@code CommandTable} adds the commands about connections,
+ * commands. {@code PortCommands} adds the commands about connections,
  * scans and the node. gRPC's {@code Execute} sends one command on keys as one operation, in the client's write session
  * ({@code RedisCalls}).
  *
@@ -46,7 +46,7 @@
  * <p><b>Commands about all nodes</b>, such as {@code CLIENT LIST} and {@code PUBSUB CHANNELS}, are broadcast too, and
  * each node's acknowledgement carries its response ({@code RedisQueries}). {@code WaitCommand} polls the replicas that way.
  *
- * <p><b>The Sentinel port</b> is the same server with fewer commands ({@code CommandTable.ofSentinel}), and with
+ * <p><b>The Sentinel port</b> is the same server with fewer commands ({@code PortCommands.ofSentinel}), and with
  * {@code Subscriptions} of its own, to which only {@code Sentinel} delivers.
  *
  * <p><b>Client-side caching.</b> {@code Tracking} follows the changes of tables at their primaries ({@code TableFeed}).

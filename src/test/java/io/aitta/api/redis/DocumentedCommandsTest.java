@@ -2,7 +2,7 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.api.redis.commands.CommandTable;
+import io.aitta.api.redis.commands.PortCommands;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +23,7 @@ class DocumentedCommandsTest {
                 .map(row -> row.group(1).toLowerCase(Locale.ROOT))
                 .toList();
         assertThat(documented)
-                .isEqualTo(new CommandTable(false)
+                .isEqualTo(new PortCommands(false)
                         .all().stream().map(Command::name).toList());
     }
 }

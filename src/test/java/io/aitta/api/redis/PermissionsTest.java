@@ -10,7 +10,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.cluster.ClusterView;
-import io.aitta.api.redis.commands.CommandTable;
+import io.aitta.api.redis.commands.PortCommands;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.config.TestSettings;
@@ -249,7 +249,7 @@ class PermissionsTest {
     @Test
     void unauthenticatedClientsCanOnlyAuthenticateOrQuit() {
         var responded = new ArrayList<String>();
-        for (Command command : new CommandTable(false).all()) {
+        for (Command command : new PortCommands(false).all()) {
             var words = new ArrayList<>(List.of(command.name()));
             while (!command.takes(words.size())) {
                 words.add("1");

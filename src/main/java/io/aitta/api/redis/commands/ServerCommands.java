@@ -39,7 +39,7 @@ public final class ServerCommands {
 
     // ---- COMMAND ----------------------------------------------------------------------------------------------------
 
-    public static Plan command(Request request, CommandTable commands) {
+    public static Plan command(Request request, PortCommands commands) {
         if (request.size() == 1 || request.size() == 2 && request.word(1).equals("INFO")) {
             return Reply.lazy(() -> Reply.array(
                     commands.all().stream().map(ServerCommands::described).toList()));
@@ -60,7 +60,7 @@ public final class ServerCommands {
         };
     }
 
-    private static Plan names(Request request, CommandTable commands) {
+    private static Plan names(Request request, PortCommands commands) {
         if (request.size() > 2) {
             throw new RedisException("ERR COMMAND LIST has no filters here; call it without arguments");
         }
@@ -68,7 +68,7 @@ public final class ServerCommands {
                 () -> Reply.of(commands.all().stream().map(Command::name).toList()));
     }
 
-    private static Plan keysOf(Request request, CommandTable commands) {
+    private static Plan keysOf(Request request, PortCommands commands) {
         if (request.size() < 3) {
             throw request.wrongSubcommandArity();
         }

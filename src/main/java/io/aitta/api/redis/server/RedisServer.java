@@ -17,7 +17,7 @@ import io.aitta.api.redis.Services;
 import io.aitta.api.redis.Statistics;
 import io.aitta.api.redis.Waiter;
 import io.aitta.api.redis.WritingScripts;
-import io.aitta.api.redis.commands.CommandTable;
+import io.aitta.api.redis.commands.PortCommands;
 import io.aitta.api.redis.push.FeedAccess;
 import io.aitta.api.redis.push.KeyspaceNotifications;
 import io.aitta.api.redis.push.Subscriptions;
@@ -157,14 +157,14 @@ public final class RedisServer {
                             },
                             system.executionContext());
         }
-        var commands = new CommandTable(settings.estimateDbsize());
+        var commands = new PortCommands(settings.estimateDbsize());
         var dispatch = new CommandDispatcher(commands.all(), services, new RequestRecorder(node.metrics()));
         var sockets = new Sockets(system);
         // Netty's timeout of the TLS handshake ends these connections, so this gate needs no sweep.
         var rejected = new ConnectionGate("Redis", MAX_REJECTED, 0, ConnectionGate.HANDSHAKE_TIMEOUT);
         var forData = new Listener(
                 sockets, gate, rejected, host, protection, dispatch, services, false, settings.learnerReads());
-        var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel().all(), sentinelServices, dispatch);
+        var sentinelDispatch = new CommandDispatcher(PortCommands.ofSentinel().all(), sentinelServices, dispatch);
         var forSentinel = new Listener(
                 sockets, gate, rejected, host, protection, sentinelDispatch, sentinelServices, true, false);
         boolean hasOneSide = settings.externalListener().isEmpty();

@@ -31,7 +31,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * All supported commands: those of {@link DataCommands}, and those that need the connection or the node. Any other
  * command gets the reply that Redis gives to unknown commands.
  */
-public final class CommandTable {
+public final class PortCommands {
     private static final Set<String> SENTINEL_COMMANDS = Set.of(
             "acl",
             "auth",
@@ -52,7 +52,7 @@ public final class CommandTable {
     private final Map<String, Command> commands = new TreeMap<>();
 
     /** @param estimatesDbsize whether DBSIZE replies with the estimate of a large table, instead of scanning it */
-    public CommandTable(boolean estimatesDbsize) {
+    public PortCommands(boolean estimatesDbsize) {
         for (var data : DataCommands.all()) {
             var right = data.isRead() ? Permission.READ : Permission.WRITE;
             if (data.mayBlock()) {
@@ -152,8 +152,8 @@ public final class CommandTable {
     }
 
     /** The commands of the Sentinel port. As in Redis Sentinel, none of them accesses keys. */
-    public static CommandTable ofSentinel() {
-        var table = new CommandTable(false);
+    public static PortCommands ofSentinel() {
+        var table = new PortCommands(false);
         table.commands.keySet().retainAll(SENTINEL_COMMANDS);
         table.add("role", 1, Permission.ANY_TOKEN, Keys.NONE, Sentinel::role);
         return table;

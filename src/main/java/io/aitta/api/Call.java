@@ -2,7 +2,6 @@ package io.aitta.api;
 
 import com.google.common.primitives.Ints;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.OutsideText;
 import io.aitta.config.GrpcSettings;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -20,7 +19,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  *
  * @param deadlineNanos the deadline, on the clock of {@link System#nanoTime()}
  * @param memory accounts for results that the request collects before it responds; released when it completes
- * @param caller the name of the caller's token, which selects the {@link ScriptRegistry.Owner} of the call's scripts;
+ * @param caller the name of the caller's token, which selects the owner of the call's scripts;
  *     empty outside the gRPC port
  * @param connection an id shared by all calls whose writes must stay in order: see
  *     {@link PartitionAccess.Write#connection}

@@ -9,10 +9,9 @@ import io.aitta.common.OutsideText;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.WriteRun;
-import io.aitta.kv.DataCommands;
-import io.aitta.kv.DividedRead;
+import io.aitta.kv.Blocking;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.UsedKeys;
 import io.aitta.metrics.RequestMetrics;
@@ -188,15 +187,15 @@ public final class RequestContext {
     }
 
     /** The first key of a request to one partition, or of a transaction; empty for other requests. */
-    Optional<ByteString> firstKey() {
+    Optional<ByteString> firstKey(CommandTable commandTable) {
         if (key != null) {
             return Optional.of(UnsafeByteOperations.unsafeWrap(key));
         } else if (commands != null) {
             return commands.getCommandsList().stream()
-                    .flatMap(one -> DataCommands.keysOf(one).stream())
+                    .flatMap(one -> commandTable.keysOf(one).stream())
                     .findFirst();
         }
-        return write == null ? Optional.empty() : Operations.firstKeyOf(write);
+        return write == null ? Optional.empty() : Operations.firstKeyOf(write, commandTable);
     }
 
     SlowRequest.Sender sender() {
@@ -266,27 +265,27 @@ public final class RequestContext {
     }
 
     /** Whether this completed request is served without the coordinator even if its keys are in several partitions. */
-    public boolean isReadByWatermark() {
+    public boolean isReadByWatermark(CommandTable commandTable) {
         if (commands != null) {
-            return DividedRead.isAlwaysDivisible(commands) || hasFoundNothing && DividedRead.canFindNothing(commands);
+            return commandTable.isDivisible(commands, hasFoundNothing);
         }
         return write == null
-                || Operations.decode(write)
-                        .filter(DividedRead::isAlwaysDivisible)
+                || Operations.decode(write, commandTable)
+                        .filter(Operations::onlyReads)
                         .isPresent();
     }
 
-    RoutingSample routingSample() {
+    RoutingSample routingSample(CommandTable commandTable) {
         var ofKeys = requireNonNullElse(slots, SlotRange.of(0));
-        if (!hasCrossed && ofKeys.firstBucket() != ofKeys.lastBucket() && isReadByWatermark()) {
+        if (!hasCrossed && ofKeys.firstBucket() != ofKeys.lastBucket() && isReadByWatermark(commandTable)) {
             return new RoutingSample(nameWithScript(), SlotRange.of(ofKeys.first()), null, "");
         }
         var keys = new UsedKeys();
         if (commands != null) {
-            commands.getCommandsList().forEach(one -> DataCommands.keysOf(one).forEach(keys::add));
+            commands.getCommandsList().forEach(one -> commandTable.keysOf(one).forEach(keys::add));
         } else if (write != null) {
-            Operations.decode(write)
-                    .ifPresent(decoded -> Operations.keysOf(decoded).forEach(keys::add));
+            Operations.decode(write, commandTable).ifPresent(decoded -> Operations.keysOf(decoded, commandTable)
+                    .forEach(keys::add));
         }
         if (undeclared != null) {
             keys.add(undeclared);

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.aitta.common.OutsideText;
+import io.aitta.kv.CommandTable;
 import io.aitta.metrics.CrossPartitionMeter;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Outcome;
@@ -29,8 +30,10 @@ public final class RequestRecorder {
     private final RequestSampler sampler;
     private final Tracing tracing;
     private final ErrorLog errorLog;
+    private final CommandTable commands;
 
-    public RequestRecorder(Metrics metrics) {
+    public RequestRecorder(Metrics metrics, CommandTable commands) {
+        this.commands = commands;
         this.metrics = metrics.requests();
         this.crossPartition = metrics.crossPartition();
         this.slowLog = metrics.slowLog();
@@ -124,7 +127,9 @@ public final class RequestRecorder {
                     nowNanos,
                     weight,
                     OutsideText.name(context.table()),
-                    context.firstKey().map(TextSanitizer::escapedDistinctly).orElse(""),
+                    context.firstKey(commands)
+                            .map(TextSanitizer::escapedDistinctly)
+                            .orElse(""),
                     context.operation().name(),
                     requireNonNullElse(context.script(), ""),
                     context.clientWithoutPort(),
@@ -146,17 +151,17 @@ public final class RequestRecorder {
             context.operation().crossedPartitions(partition.table());
         }
         if (context.mayCross()) {
-            crossPartition.mayCross(partition, context::routingSample);
+            crossPartition.mayCross(partition, () -> context.routingSample(commands));
         }
     }
 
-    private static SlowRequest slowRequest(RequestContext context, String outcome, long nanos) {
+    private SlowRequest slowRequest(RequestContext context, String outcome, long nanos) {
         return new SlowRequest(
                 System.currentTimeMillis(),
                 context.operation().name(),
                 OutsideText.name(context.table()),
                 context.partition() == null ? -1 : context.partition().partition(),
-                context.firstKey().map(TextSanitizer::escaped).orElse(""),
+                context.firstKey(commands).map(TextSanitizer::escaped).orElse(""),
                 nanos,
                 outcome,
                 context.stages(),

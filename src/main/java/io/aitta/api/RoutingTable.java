@@ -9,6 +9,7 @@ import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
 import io.aitta.config.LimitSettings;
+import io.aitta.kv.KeySlots;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.proto.record.v1.Outcome;

@@ -8,6 +8,9 @@ import java.util.function.ToLongFunction;
  * on requests, are in {@code LimitSettings}. {@code SizeLimitsTest} checks how they depend on each other.
  */
 public final class SizeLimits {
+    /** The approximate heap size of one decoded element of a response, in addition to the element's content. */
+    public static final int DECODED_ELEMENT = 112;
+
     private SizeLimits() {}
 
     /** The limit for the cluster's own operations, and {@code aitta.limits.request-bytes} with values of 16 MiB. */

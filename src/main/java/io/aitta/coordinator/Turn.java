@@ -110,7 +110,7 @@ final class Turn {
         runner = new TurnRunner(rows, capacity, tail, clock, settings);
         entry = runner.entry;
         cursor = new RequestCursor(requests, entry, new Deduplicator(sessions));
-        batch = new TurnBatch(requests, rows);
+        batch = new TurnBatch(requests, rows, settings.commands());
         state = cursor.advance() ? new Locking() : new Complete();
         batch.declareFrom(cursor);
     }

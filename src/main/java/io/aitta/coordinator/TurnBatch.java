@@ -2,6 +2,7 @@ package io.aitta.coordinator;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.Operations;
 import io.aitta.kv.RequestCursor;
@@ -24,10 +25,12 @@ final class TurnBatch {
 
     private final List<Request> requests;
     private final TurnRows rows;
+    private final CommandTable commands;
 
-    TurnBatch(List<Request> requests, TurnRows rows) {
+    TurnBatch(List<Request> requests, TurnRows rows, CommandTable commands) {
         this.requests = requests;
         this.rows = rows;
+        this.commands = commands;
     }
 
     /**
@@ -41,7 +44,7 @@ final class TurnBatch {
                 if (rows.hasManyKeys()) {
                     return;
                 }
-                var decoded = TurnOperation.decode(operations.get(position));
+                var decoded = TurnOperation.decode(operations.get(position), commands);
                 declared.put(new Position(request, position), decoded);
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);

@@ -1,7 +1,7 @@
 package io.aitta.coordinator;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.DataCommands;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
@@ -20,29 +20,29 @@ import org.jspecify.annotations.Nullable;
  * @param keys the declared keys, without the watched ones
  * @param session the operation's place in its client's write session, without an outcome; null if it has none
  */
-record TurnOperation(Operation operation, List<ByteString> keys, @Nullable SessionRecord session) {
+record TurnOperation(
+        Operation operation, CommandTable commands, List<ByteString> keys, @Nullable SessionRecord session) {
 
     /** Empty if the bytes are not an operation that a coordinator takes. */
-    static Optional<TurnOperation> decode(byte[] encoded) {
-        return Operations.decode(encoded)
+    static Optional<TurnOperation> decode(byte[] encoded, CommandTable commands) {
+        return Operations.decode(encoded, commands)
                 .filter(operation -> !operation.hasPoll() && !operation.hasLock())
-                .map(operation -> new TurnOperation(operation, Operations.keysOf(operation), sessionOf(operation)));
+                .map(operation -> new TurnOperation(
+                        operation, commands, Operations.keysOf(operation, commands), sessionOf(operation, commands)));
     }
 
     /** Whether a single partition would serve the operation as a read, which may read any number of bytes. */
     boolean isRead() {
         var request = operation.getRedis();
-        return operation.hasRedis()
-                && !request.getTransaction()
-                && DataCommands.definitionOf(request.getCommands(0)).isRead();
+        return operation.hasRedis() && !request.getTransaction() && commands.isRead(request.getCommands(0));
     }
 
-    private static @Nullable SessionRecord sessionOf(Operation operation) {
+    private static @Nullable SessionRecord sessionOf(Operation operation, CommandTable commands) {
         return !operation.hasSession() || operation.hasMarker()
                 ? null
                 : SessionRecord.newBuilder()
                         .setStamp(operation.getSession())
-                        .setKeysChecksum(Operations.checksum(operation))
+                        .setKeysChecksum(Operations.checksum(operation, commands))
                         .build();
     }
 
@@ -102,6 +102,6 @@ record TurnOperation(Operation operation, List<ByteString> keys, @Nullable Sessi
     boolean addsData(Change change) {
         boolean writesValue = change.getKind() == Change.Kind.SET
                 || change.getFieldsList().stream().anyMatch(HashField::hasValue);
-        return writesValue && (Operations.adds(operation) || Operations.hasScript(operation));
+        return writesValue && (Operations.adds(operation, commands) || Operations.hasScript(operation));
     }
 }

@@ -152,7 +152,7 @@ final class TurnRunner {
     private void runTrial(TurnOperation operation, MeteredRows guessed, long maxNanos) {
         if (timeLimit.watch().tryBegin(operation.operation())) {
             guessed.allow(new MeteredRows.Allowance(0, maxNanos));
-            Trials.run(operation.operation(), guessed, entry.revision(), clock);
+            Trials.run(operation.operation(), operation.commands(), guessed, entry.revision(), clock);
             timeLimit.watch().end();
         }
     }

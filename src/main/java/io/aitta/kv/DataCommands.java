@@ -4,10 +4,11 @@ import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
 import io.aitta.common.Feature;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.indexes.IndexCommands;
 import io.aitta.kv.redis.Arguments;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DumpCommands;
 import io.aitta.kv.redis.FollowCommand;
@@ -43,9 +44,12 @@ import io.aitta.kv.redis.strings.BitCommands;
 import io.aitta.kv.redis.strings.HyperLogLogCommands;
 import io.aitta.kv.redis.strings.StringCommands;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
+import io.aitta.lua.Limits;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.Collection;
 import java.util.Collections;
@@ -59,6 +63,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Collects the Redis commands on keys, and runs them. Thread-safe. */
 public final class DataCommands {
+    /** The commands as the store sees them. */
+    public static final CommandTable TABLE = new StoreCommands();
+
     private static final Map<ByteString, DataCommand> COMMANDS = new HashMap<>();
     private static final Registry REGISTRY = new Registry(COMMANDS, Feature.BASE);
 
@@ -191,6 +198,55 @@ public final class DataCommands {
         return hasScript;
     }
 
+    /** Whether a complete request is a script or a transaction that may turn out to be a read: see {@link ReadAttempts}. */
+    public static boolean mayBeRead(RedisRequest request) {
+        if (!request.getTransaction() && !request.getCommands(0).hasScript()
+                || !Feature.READ_ATTEMPTS.isEnabledAt(request.getTable().getClusterVersion())) {
+            return false;
+        }
+        for (var watched : request.getWatchedList()) {
+            if (watched.getVersion() == 0) {
+                // Only the evaluator's RemovalHistory knows whether a key that was missing at WATCH has existed since.
+                return false;
+            }
+        }
+        for (var command : request.getCommandsList()) {
+            var definition = definitionOf(command);
+            if (!command.hasScript()
+                    && (!definition.isRead() || definition.name().equals("time"))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Whether the caller's read level applies to a complete request. Otherwise the request must see the newest state: WATCH
+     * compares with that state, and a script that may write decides by what it reads.
+     */
+    public static boolean mayBeStale(RedisRequest request) {
+        if (request.getWatchedCount() > 0) {
+            return false;
+        }
+        for (var command : request.getCommandsList()) {
+            var definition = definitionOf(command);
+            if (!definition.isRead() && !ScriptCall.isReadOnly(definition, command)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Like {@link KeySlots#of}, for a request with commands, some of which use keys that they do not name. */
+    public static SlotRange slotsOf(List<ByteString> keys, List<RedisCommand> commands) {
+        for (var command : commands) {
+            if (usesAnySlot(command)) {
+                return SlotRange.ALL;
+            }
+        }
+        return KeySlots.of(keys);
+    }
+
     /** Whether a request can make the data larger. */
     public static boolean adds(RedisRequest request) {
         return isComplete(request)
@@ -214,6 +270,8 @@ public final class DataCommands {
             return runCommands(request, keys, packer);
         } catch (RedisException limit) {
             throw Rejected.limit(limit.reason(), limit.withoutCode());
+        } catch (Limits.Exceeded exceeded) {
+            throw new MeteredRows.LimitExceeded(ErrorReason.REQUEST_TOO_LARGE, Exceptions.messageOf(exceeded));
         }
     }
 

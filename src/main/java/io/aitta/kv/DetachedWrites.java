@@ -2,7 +2,6 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
@@ -13,6 +12,7 @@ import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.StringValue;
@@ -29,13 +29,15 @@ import java.util.Optional;
 public final class DetachedWrites {
     private static final TimeLimit NO_TIME_LIMIT = new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0);
 
+    private final CollectionCodec collections;
     private final long version;
     private final TableSettings limits;
     private final WorkMemory.Claim memory = new WorkMemory(Long.MAX_VALUE).claim();
     private final RemovalHistory.OfPartition history = new RemovalHistory(0).begin(0);
 
     /** @param version the version of all keys */
-    public DetachedWrites(long version, TableSettings limits) {
+    public DetachedWrites(CollectionCodec collections, long version, TableSettings limits) {
+        this.collections = collections;
         this.version = version;
         this.limits = limits;
     }
@@ -77,7 +79,7 @@ public final class DetachedWrites {
             }
             var collection = Elements.open(keys, key, type, 0);
             collection.expireAt(expiresAtMillis);
-            ElementCodec.load(collection, type, elements, KeyspaceEvent.RESTORE);
+            collections.load(collection, type, elements, KeyspaceEvent.RESTORE);
             return rows.batch();
         } catch (Rejected | MeteredRows.LimitExceeded | NumberFormatException failure) {
             throw new IllegalArgumentException(

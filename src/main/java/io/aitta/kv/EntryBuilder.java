@@ -98,7 +98,12 @@ public final class EntryBuilder {
         var before = new LogTail(SlotRange.ALL, tail.position(), tail.revision(), true, tail.following());
         var keys = WriteView.ofTurn(rows, before, clock, settings, imports);
         var runner = new OperationRunner(
-                keys, Deferral.NEVER, before.nextPosition(), false, () -> SealLevel.SEAL_LEVEL_NONE);
+                settings.commands(),
+                keys,
+                Deferral.NEVER,
+                before.nextPosition(),
+                false,
+                () -> SealLevel.SEAL_LEVEL_NONE);
         return new EntryBuilder(
                 before,
                 capacity,
@@ -150,6 +155,10 @@ public final class EntryBuilder {
     }
 
     // ---- the current operation ----------------------------------------------------------------------------------
+
+    CommandTable commands() {
+        return runner.commands;
+    }
 
     /** See {@link OperationRunner#run}. */
     public Execution execute(Operation operation, boolean mayDefer) {

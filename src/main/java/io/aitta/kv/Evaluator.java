@@ -261,7 +261,12 @@ public final class Evaluator {
         keys.respect(locks.locked());
         keys.withdrawFirstSplits(isFirstSplitWithdrawn);
         var runner = new OperationRunner(
-                keys, settings.deferral(), tail.nextPosition(), growthRejection.isPresent(), load::sealLevel);
+                settings.commands(),
+                keys,
+                settings.deferral(),
+                tail.nextPosition(),
+                growthRejection.isPresent(),
+                load::sealLevel);
         return new EntryBuilder(tail, capacity, keys, claim, runner, waiters);
     }
 

@@ -11,6 +11,7 @@ import java.util.function.ToIntFunction;
 /**
  * What an {@link Evaluator} needs from its node and its table. All of it is fixed for one term of the primary.
  *
+ * @param commands the table of commands
  * @param ownNode the primary's own node, whose waiters are served without a liveness check
  * @param recoveryEpoch the number of forced recoveries that the partition has had. Revisions continue above the
  *     revision of any write that a recovery has lost, so that no version or fencing token is issued twice
@@ -27,6 +28,7 @@ import java.util.function.ToIntFunction;
  *     entry
  */
 public record EvaluatorSettings(
+        CommandTable commands,
         String ownNode,
         long recoveryEpoch,
         boolean isEssential,

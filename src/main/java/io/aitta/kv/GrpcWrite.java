@@ -196,10 +196,10 @@ public final class GrpcWrite<Q extends Message> {
 
     OperationType type() {
         return new OperationType(
-                operation -> keys(request(operation)),
-                operation -> adds.test(request(operation)),
-                operation -> !keys(request(operation)).contains(ByteString.EMPTY),
-                (operation, keySpace, outcome) -> outcome.setField(
+                (operation, commands) -> keys(request(operation)),
+                (operation, commands) -> adds.test(request(operation)),
+                (operation, commands) -> !keys(request(operation)).contains(ByteString.EMPTY),
+                (operation, commands, keySpace, outcome) -> outcome.setField(
                         inOutcome, action.run(new KeyWrites(keySpace, operation.getTable()), request(operation))));
     }
 

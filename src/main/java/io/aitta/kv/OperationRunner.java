@@ -3,7 +3,6 @@ package io.aitta.kv;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Iterables;
-import io.aitta.common.Exceptions;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
@@ -12,7 +11,6 @@ import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.RequestWatch;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
-import io.aitta.lua.Limits;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SealLevel;
@@ -29,6 +27,7 @@ import java.util.function.Supplier;
  * {@link Invariant.Broken}. After either one, the state of the evaluator cannot be trusted, and its replica must stop.
  */
 final class OperationRunner {
+    final CommandTable commands;
     private final WriteView keys;
     private final Deferral deferral;
     private final long position;
@@ -43,7 +42,14 @@ final class OperationRunner {
      * @param position the entry's {@link LogTail#position}
      * @param rejectsGrowth whether a disk is nearly full
      */
-    OperationRunner(WriteView keys, Deferral deferral, long position, boolean rejectsGrowth, Supplier<SealLevel> seal) {
+    OperationRunner(
+            CommandTable commands,
+            WriteView keys,
+            Deferral deferral,
+            long position,
+            boolean rejectsGrowth,
+            Supplier<SealLevel> seal) {
+        this.commands = commands;
         this.keys = keys;
         this.deferral = deferral;
         this.position = position;
@@ -113,8 +119,6 @@ final class OperationRunner {
                             : rejected.outcome());
         } catch (MeteredRows.LimitExceeded exceeded) {
             return failed(exceeded.reason, exceeded.getMessage());
-        } catch (Limits.Exceeded exceeded) {
-            return failed(ErrorReason.REQUEST_TOO_LARGE, Exceptions.messageOf(exceeded));
         } catch (WorkMemory.Exhausted busy) {
             return Delayed.NO_WORK_MEMORY;
         } catch (KeyLocked locked) {
@@ -132,17 +136,17 @@ final class OperationRunner {
     }
 
     private Outcome outcomeOf(Operation operation) throws Rejected {
-        if (rejectsGrowth && Operations.adds(operation)) {
+        if (rejectsGrowth && Operations.adds(operation, commands)) {
             keys.requireDiskSpace();
         }
         var locked = keys.rows().locked();
-        if (!locked.isEmpty() && Operations.keysOf(operation).stream().anyMatch(locked::contains)) {
+        if (!locked.isEmpty() && Operations.keysOf(operation, commands).stream().anyMatch(locked::contains)) {
             // A script need not touch its declared keys. But the coordinator may be running an earlier attempt of this
             // very operation, whose outcome is not in the write session until the first key is released.
             throw new KeyLocked();
         }
         var outcome = outcomes.clear();
-        keys.run(operation, outcome);
+        keys.run(operation, commands, outcome);
         if (operation.hasWait() && !keys.writes().ownChanges().isEmpty()) {
             // The last change is that of the source key. If the pop has deleted the key, the change has the
             // key's expiry time only as the time of the stale expiry index entry.

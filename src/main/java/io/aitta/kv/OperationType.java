@@ -3,23 +3,22 @@ package io.aitta.kv;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Protos;
-import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Operation.KindCase;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.RedisReply;
 import java.io.IOException;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
+import java.util.function.BiFunction;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -31,9 +30,9 @@ import java.util.function.Predicate;
  * @param isComplete whether an operation has all required fields
  */
 record OperationType(
-        Function<Operation, List<ByteString>> keys,
-        Predicate<Operation> adds,
-        Predicate<Operation> isComplete,
+        BiFunction<Operation, CommandTable, List<ByteString>> keys,
+        BiPredicate<Operation, CommandTable> adds,
+        BiPredicate<Operation, CommandTable> isComplete,
         Action action) {
     /** The maximum number of entries of the expiry index that one operation may check. */
     static final int MAX_LOOKED_AT = 10_000;
@@ -44,11 +43,11 @@ record OperationType(
      */
     @FunctionalInterface
     interface Action {
-        void run(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected;
+        void run(Operation operation, CommandTable commands, WriteView keys, Outcome.Builder outcome) throws Rejected;
     }
 
     /** Stands for the action of an operation that the evaluator handles itself, without a view of the keys. */
-    private static final Action OF_EVALUATOR = (operation, keys, outcome) -> {
+    private static final Action OF_EVALUATOR = (operation, commands, keys, outcome) -> {
         throw new AssertionError("the evaluator handles " + operation.getKindCase());
     };
 
@@ -59,44 +58,63 @@ record OperationType(
         TYPES.put(
                 KindCase.REDIS,
                 new OperationType(
-                        operation -> operation.getRedis().getCommandsList().stream()
-                                .flatMap(command -> DataCommands.keysOf(command).stream())
+                        (operation, commands) -> operation.getRedis().getCommandsList().stream()
+                                .flatMap(command -> commands.keysOf(command).stream())
                                 .toList(),
                         // Putting back a popped element is allowed on a nearly full disk, or the element would be lost.
-                        operation -> !operation.hasPutBack() && DataCommands.adds(operation.getRedis()),
-                        operation -> DataCommands.isComplete(operation.getRedis())
+                        (operation, commands) -> !operation.hasPutBack() && commands.adds(operation.getRedis()),
+                        (operation, commands) -> commands.isComplete(operation.getRedis())
                                 && !(operation.hasWait() && operation.getRedis().getTransaction()),
-                        (operation, keys, outcome) -> {
+                        (operation, commands, keys, outcome) -> {
                             if (operation.hasPutBack()) {
-                                putBack(operation, keys, outcome);
+                                putBack(operation, commands, keys, outcome);
                             } else {
-                                redis(operation, keys, outcome);
+                                commands.run(operation, keys, outcome);
                             }
                         }));
         // An unbounded range is valid and covers all keys.
-        addKeyless(KindCase.DELETE_RANGE, operation -> true, OperationType::deleteRange);
-        addKeyless(KindCase.REMOVE_EXPIRED, OperationType::hasValidLimit, OperationType::removeExpired);
+        addKeyless(
+                KindCase.DELETE_RANGE,
+                operation -> true,
+                (operation, commands, keys, outcome) -> deleteRange(operation, keys, outcome));
+        addKeyless(
+                KindCase.REMOVE_EXPIRED,
+                OperationType::hasValidLimit,
+                (operation, commands, keys, outcome) -> removeExpired(operation, keys, outcome));
         addKeyless(
                 KindCase.MARKER,
                 operation -> !operation.getMarker().isEmpty(),
-                (operation, keys, outcome) -> outcome.setMarker(true));
+                (operation, commands, keys, outcome) -> outcome.setMarker(true));
         addKeyless(
                 KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OF_EVALUATOR);
         addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OF_EVALUATOR);
         addKeyless(KindCase.LOCK, operation -> operation.getLock().hasTurn(), OF_EVALUATOR);
-        addKeyless(KindCase.UNLOCK_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
-        addKeyless(KindCase.WAKE_UP_USED, operation -> true, (operation, keys, outcome) -> outcome.setCanceled(true));
+        addKeyless(
+                KindCase.UNLOCK_WANTED,
+                operation -> true,
+                (operation, commands, keys, outcome) -> outcome.setMarker(true));
+        addKeyless(
+                KindCase.WAKE_UP_USED,
+                operation -> true,
+                (operation, commands, keys, outcome) -> outcome.setCanceled(true));
         addKeyless(KindCase.RUN, operation -> true, OF_EVALUATOR);
         addKeyless(KindCase.SEAL, operation -> true, OF_EVALUATOR);
-        addKeyless(
+        TYPES.put(
                 KindCase.OPEN,
-                operation -> operation.getOpen().getCommandsList().stream().allMatch(DataCommands::isComplete),
-                OF_EVALUATOR);
+                keyless(
+                        (operation, commands) ->
+                                operation.getOpen().getCommandsList().stream().allMatch(commands::isComplete),
+                        OF_EVALUATOR));
         addKeyless(KindCase.KIND_NOT_SET, operation -> false, OF_EVALUATOR);
     }
 
     private static void addKeyless(KindCase kind, Predicate<Operation> isComplete, Action action) {
-        TYPES.put(kind, new OperationType(operation -> List.of(), operation -> false, isComplete, action));
+        TYPES.put(kind, keyless((operation, commands) -> isComplete.test(operation), action));
+    }
+
+    private static OperationType keyless(BiPredicate<Operation, CommandTable> isComplete, Action action) {
+        return new OperationType(
+                (operation, commands) -> List.of(), (operation, commands) -> false, isComplete, action);
     }
 
     static OperationType of(Operation operation) {
@@ -109,47 +127,35 @@ record OperationType(
     }
 
     /** Empty if the bytes are not a complete operation. */
-    static Optional<Operation> decode(byte[] encoded) {
-        return decode(encoded, Operation.newBuilder());
+    static Optional<Operation> decode(byte[] encoded, CommandTable commands) {
+        return decode(encoded, commands, Operation.newBuilder());
     }
 
     /** @param scratch is cleared and used. A caller that decodes many operations saves a sixth of the garbage with it */
-    static Optional<Operation> decode(byte[] encoded, Operation.Builder scratch) {
+    static Optional<Operation> decode(byte[] encoded, CommandTable commands, Operation.Builder scratch) {
         try {
             Protos.merge(scratch.clear(), encoded);
         } catch (IOException malformed) {
             return Optional.empty();
         }
         var operation = scratch.build();
-        return of(operation).isComplete.test(operation) ? Optional.of(operation) : Optional.empty();
-    }
-
-    static void redis(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
-        keys.lookups().clear();
-        keys.undeclared().clear();
-        var packer = operation.getPacksReply() ? new ReplyPacker(Operations.maxBytes(operation), keys::hold) : null;
-        outcome.setRedis(DataCommands.run(operation.getRedis(), keys, packer))
-                .setHits(keys.lookups().hits())
-                .setMisses(keys.lookups().misses());
-        keys.undeclared().toRecord().ifPresent(outcome::setUndeclared);
-        if (packer != null) {
-            packer.packedBefore(outcome.getRedis()).ifPresent(outcome::setPacked);
-        }
+        return of(operation).isComplete.test(operation, commands) ? Optional.of(operation) : Optional.empty();
     }
 
     /**
      * Puts back elements that a blocking pop has taken but its client did not get. If the pop has emptied the key, the
      * key is created again with its former expiry time, unless that time has passed.
      */
-    private static void putBack(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
-        var key = DataCommands.keysOf(operation.getRedis().getCommands(0)).get(0);
+    private static void putBack(Operation operation, CommandTable commands, WriteView keys, Outcome.Builder outcome)
+            throws Rejected {
+        var key = commands.keysOf(operation.getRedis().getCommands(0)).get(0);
         long expiresAtMillis = operation.getPutBack().getExpiresAtMillis();
         if (expiresAtMillis == 0 || keys.get(key).isPresent()) {
-            redis(operation, keys, outcome);
+            commands.run(operation, keys, outcome);
         } else if (Expiry.hasPassed(expiresAtMillis, keys.nowMillis())) {
-            outcome.setRedis(Replies.integer(0));
+            outcome.setRedis(RedisReply.newBuilder().setKind(RedisReply.Kind.INTEGER));
         } else {
-            redis(operation, keys, outcome);
+            commands.run(operation, keys, outcome);
             keys.expire(key, expiresAtMillis);
         }
     }

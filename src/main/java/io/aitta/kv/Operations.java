@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
 import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
@@ -111,15 +110,15 @@ public final class Operations {
      * Whether an encoded operation adds data, and so may be rejected for a full disk without being evaluated. False for
      * a blocking command, because an earlier attempt may already have been served.
      */
-    public static boolean adds(byte[] encoded) {
-        return OperationType.decode(encoded)
-                .filter(operation -> !operation.hasWait() && adds(operation))
+    public static boolean adds(byte[] encoded, CommandTable commands) {
+        return OperationType.decode(encoded, commands)
+                .filter(operation -> !operation.hasWait() && adds(operation, commands))
                 .isPresent();
     }
 
     /** Whether an operation can make the data larger. */
-    public static boolean adds(Operation operation) {
-        return OperationType.of(operation).adds().test(operation);
+    public static boolean adds(Operation operation, CommandTable commands) {
+        return OperationType.of(operation).adds().test(operation, commands);
     }
 
     /**
@@ -159,19 +158,21 @@ public final class Operations {
     }
 
     /** The poll in an encoded operation; empty if the operation is not a poll. */
-    public static Optional<Wait> pollOf(byte[] encoded) {
-        return OperationType.decode(encoded).filter(Operation::hasPoll).map(Operation::getPoll);
+    public static Optional<Wait> pollOf(byte[] encoded, CommandTable commands) {
+        return OperationType.decode(encoded, commands)
+                .filter(Operation::hasPoll)
+                .map(Operation::getPoll);
     }
 
     /**
      * Encodes the operation that undoes a blocking pop, by putting the popped elements back.
      *
      * @param command an encoded blocking command
-     * @return empty if the outcome took nothing, or the command is not one of the {@link BlockingPops}
+     * @return empty if the outcome took nothing, or the command is not a blocking pop
      */
-    public static Optional<byte[]> putBack(byte[] command, Outcome outcome) {
-        var request = OperationType.decode(command).orElseThrow().getRedis();
-        return BlockingPops.undo(request.getCommands(0), outcome.getRedis()).map(undo -> Operation.newBuilder()
+    public static Optional<byte[]> putBack(byte[] command, Outcome outcome, CommandTable commands) {
+        var request = OperationType.decode(command, commands).orElseThrow().getRedis();
+        return commands.undo(request.getCommands(0), outcome.getRedis()).map(undo -> Operation.newBuilder()
                 .setRedis(request.toBuilder().setCommands(0, undo))
                 .setPutBack(PutBack.newBuilder().setExpiresAtMillis(outcome.getSourceExpiresAtMillis()))
                 .build()
@@ -187,14 +188,14 @@ public final class Operations {
     }
 
     /** The first key of an encoded operation; empty if it has none, or is not valid. */
-    public static Optional<ByteString> firstKeyOf(byte[] encoded) {
-        return OperationType.decode(encoded)
-                .flatMap(operation -> keysOf(operation).stream().findFirst());
+    public static Optional<ByteString> firstKeyOf(byte[] encoded, CommandTable commands) {
+        return OperationType.decode(encoded, commands)
+                .flatMap(operation -> keysOf(operation, commands).stream().findFirst());
     }
 
     /** Names an operation for the slow log: like its request in the metrics, or by its first script. */
-    public static String nameOf(byte[] encoded) {
-        var operation = OperationType.decode(encoded).orElse(Operation.getDefaultInstance());
+    public static String nameOf(byte[] encoded, CommandTable commands) {
+        var operation = OperationType.decode(encoded, commands).orElse(Operation.getDefaultInstance());
         var redis = operation.getRedis();
         for (var command : redis.getCommandsList()) {
             if (command.hasScript()) {
@@ -211,8 +212,11 @@ public final class Operations {
     }
 
     /** The distinct slots of the keys that an operation declares, in ascending order. */
-    public static int[] slotsOf(byte[] encoded) {
-        return OperationType.decode(encoded).map(Operations::keysOf).orElse(List.of()).stream()
+    public static int[] slotsOf(byte[] encoded, CommandTable commands) {
+        return OperationType.decode(encoded, commands)
+                .map(operation -> keysOf(operation, commands))
+                .orElse(List.of())
+                .stream()
                 .mapToInt(key -> KeyHash.slotOf(key.toByteArray()))
                 .sorted()
                 .distinct()
@@ -220,8 +224,8 @@ public final class Operations {
     }
 
     /** Decodes an operation; empty if the bytes are not a complete operation. */
-    public static Optional<Operation> decode(byte[] encoded) {
-        return OperationType.decode(encoded);
+    public static Optional<Operation> decode(byte[] encoded, CommandTable commands) {
+        return OperationType.decode(encoded, commands);
     }
 
     /** Whether an operation is a gRPC transaction that cannot write, whichever of its branches runs. */
@@ -243,8 +247,8 @@ public final class Operations {
     }
 
     /** The keys that an operation declares, without the watched ones. */
-    public static List<ByteString> keysOf(Operation operation) {
-        return OperationType.of(operation).keys().apply(operation);
+    public static List<ByteString> keysOf(Operation operation, CommandTable commands) {
+        return OperationType.of(operation).keys().apply(operation, commands);
     }
 
     /** See {@link KeySpace#maxBytes}. */
@@ -261,7 +265,7 @@ public final class Operations {
      * A checksum of the operation's keys, to recognize a session stamp that is used again for other keys. It is stored
      * in sessions, so it must never change.
      */
-    public static int checksum(Operation operation) {
+    public static int checksum(Operation operation, CommandTable commands) {
         var crc = new CRC32C();
         if (operation.hasDeleteRange()) {
             addRange(
@@ -277,7 +281,7 @@ public final class Operations {
                 add(crc, command.getArgumentsList().subList(0, Math.min(2, command.getArgumentsCount())));
             }
         } else {
-            add(crc, keysOf(operation));
+            add(crc, keysOf(operation, commands));
         }
         return (int) crc.getValue();
     }

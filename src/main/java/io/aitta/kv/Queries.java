@@ -4,8 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
@@ -18,14 +16,13 @@ import io.aitta.kv.space.WrongPartition;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,21 +75,16 @@ public final class Queries {
      * @param stored the key's row, expired or not
      */
     public static GetOutcome serve(
-            GetOperation get, Optional<StoredValue> stored, long nowMillis, Consumer<RuntimeException> onBug) {
+            GetOperation get,
+            CommandTable commands,
+            Optional<StoredValue> stored,
+            long nowMillis,
+            Consumer<RuntimeException> onBug) {
         Function<ByteString, Optional<StoredValue>> onlyKey = key -> {
             Invariant.check(key.equals(get.getKey()), "a read of one value reads another key");
             return stored;
         };
-        return serve(get, new ReadView(onlyKey, nowMillis), null, onBug);
-    }
-
-    /** Serves a Redis read from values whose memory the caller has claimed. */
-    static GetOutcome serve(GetOperation get, ReadView values, Consumer<RuntimeException> onBug) {
-        return serve(
-                get,
-                values,
-                get.getMaxReplyBytes() > 0 ? new ReplyPacker(get.getMaxReplyBytes(), bytes -> {}) : null,
-                onBug);
+        return serve(get, commands, new ReadView(onlyKey, nowMillis), null, onBug);
     }
 
     /**
@@ -105,6 +97,7 @@ public final class Queries {
      */
     public static GetOutcome serve(
             GetOperation get,
+            CommandTable commands,
             RowReader rows,
             SlotRange slots,
             long revision,
@@ -118,14 +111,11 @@ public final class Queries {
                     .build();
         }
         try (var claim = memory.claim()) {
-            var packer = get.hasRedis() && get.getMaxReplyBytes() > 0
-                    ? new ReplyPacker(get.getMaxReplyBytes(), claim::add)
-                    : null;
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
             metered.limitTo(maxWholeBytes(get));
             return get.hasAttempt()
-                    ? ReadAttempts.serve(get.getAttempt(), metered, revision, nowMillis, onBug)
-                    : serve(get, new ReadView(metered, revision, nowMillis), packer, onBug);
+                    ? ReadAttempts.serve(get.getAttempt(), commands, metered, revision, nowMillis, onBug)
+                    : serve(get, commands, new ReadView(metered, revision, nowMillis), claim::add, onBug);
         }
     }
 
@@ -138,17 +128,17 @@ public final class Queries {
         return new ReadView(rows, revision, nowMillis);
     }
 
-    private static GetOutcome serve(
-            GetOperation get, KeySpace keys, @Nullable ReplyPacker packer, Consumer<RuntimeException> onBug) {
+    /** @param memory see {@link CommandTable#read} */
+    static GetOutcome serve(
+            GetOperation get,
+            CommandTable commands,
+            KeySpace keys,
+            @Nullable LongConsumer memory,
+            Consumer<RuntimeException> onBug) {
         var outcome = GetOutcome.newBuilder();
         if (get.hasRedis()) {
-            var reply = run(get.getRedis(), keys, packer, onBug);
-            outcome.setRedis(reply)
-                    .setHits(keys.lookups().hits())
-                    .setMisses(keys.lookups().misses());
-            if (packer != null) {
-                packer.packedBefore(reply).ifPresent(outcome::setPacked);
-            }
+            run(get, commands, keys, memory, outcome, onBug);
+            outcome.setHits(keys.lookups().hits()).setMisses(keys.lookups().misses());
         } else {
             keys.get(get.getKey())
                     .map(row -> get.getOmitsBytes() ? Chunks.withoutBytes(row) : wholeOrHeader(keys, get.getKey(), row))
@@ -161,22 +151,27 @@ public final class Queries {
         return Strings.isTooLargeToRead(keys, row) ? row : Strings.whole(keys, key, row);
     }
 
-    private static RedisReply run(
-            RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer, Consumer<RuntimeException> onBug) {
-        if (!DataCommands.isComplete(request)) {
-            return Replies.error(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
-        }
+    private static void run(
+            GetOperation get,
+            CommandTable commands,
+            KeySpace keys,
+            @Nullable LongConsumer memory,
+            GetOutcome.Builder outcome,
+            Consumer<RuntimeException> onBug) {
         try {
-            return DataCommands.run(request, keys, packer);
+            if (!commands.isComplete(get.getRedis())) {
+                throw new Rejected(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
+            }
+            commands.read(get, keys, memory, outcome);
         } catch (Rejected rejected) {
-            return Replies.error(rejected.reason(), rejected.getMessage());
+            outcome.setRedis(commands.error(rejected.reason(), rejected.getMessage()));
         } catch (MeteredRows.LimitExceeded exceeded) {
-            return Replies.error(exceeded.reason, exceeded.getMessage());
+            outcome.setRedis(commands.error(exceeded.reason, exceeded.getMessage()));
         } catch (RowReader.Failure | WrongPartition | KeyLocked | WorkMemory.Exhausted | Invariant.Broken failure) {
             throw failure;
         } catch (RuntimeException bug) {
             onBug.accept(bug);
-            return Replies.error(ErrorReason.INTERNAL, "the command failed: " + bug);
+            outcome.setRedis(commands.error(ErrorReason.INTERNAL, "the command failed: " + bug));
         }
     }
 

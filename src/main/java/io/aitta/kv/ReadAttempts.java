@@ -1,9 +1,6 @@
 package io.aitta.kv;
 
-import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
-import io.aitta.kv.redis.scripts.ScriptCall;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.KeyLocked;
@@ -13,13 +10,11 @@ import io.aitta.kv.space.NeedsEvaluator;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
-import io.aitta.lua.Limits;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.ReadAttempt;
-import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.function.Consumer;
 
@@ -42,47 +37,8 @@ import java.util.function.Consumer;
 public final class ReadAttempts {
     private ReadAttempts() {}
 
-    /** Whether a complete request is a script or a transaction that may turn out to be a read. */
-    public static boolean isPossible(RedisRequest request) {
-        if (!request.getTransaction() && !request.getCommands(0).hasScript()
-                || !Feature.READ_ATTEMPTS.isEnabledAt(request.getTable().getClusterVersion())) {
-            return false;
-        }
-        for (var watched : request.getWatchedList()) {
-            if (watched.getVersion() == 0) {
-                // Only the evaluator's RemovalHistory knows whether a key that was missing at WATCH has existed since.
-                return false;
-            }
-        }
-        for (var command : request.getCommandsList()) {
-            var definition = DataCommands.definitionOf(command);
-            if (!command.hasScript()
-                    && (!definition.isRead() || definition.name().equals("time"))) {
-                return false;
-            }
-        }
-        return true;
-    }
-
     /**
-     * Whether the caller's read level applies to a complete request. Otherwise the request must see the newest state: WATCH
-     * compares with that state, and a script that may write decides by what it reads.
-     */
-    public static boolean mayBeStale(RedisRequest request) {
-        if (request.getWatchedCount() > 0) {
-            return false;
-        }
-        for (var command : request.getCommandsList()) {
-            var definition = DataCommands.definitionOf(command);
-            if (!definition.isRead() && !ScriptCall.isReadOnly(definition, command)) {
-                return false;
-            }
-        }
-        return true;
-    }
-
-    /**
-     * @param operation a Redis request for which an attempt {@link #isPossible}, or a gRPC transaction that
+     * @param operation a Redis request that may turn out to be a read, or a gRPC transaction that
      *     {@linkplain Operations#onlyReads only reads}
      * @param isStrong whether the caller sends the attempt as a strong read
      */
@@ -99,10 +55,15 @@ public final class ReadAttempts {
 
     /** See {@link Queries}, whose rules for exceptions apply. */
     static GetOutcome serve(
-            ReadAttempt attempt, MeteredRows rows, long revision, long nowMillis, Consumer<RuntimeException> onBug) {
+            ReadAttempt attempt,
+            CommandTable commands,
+            MeteredRows rows,
+            long revision,
+            long nowMillis,
+            Consumer<RuntimeException> onBug) {
         try {
-            return completed(
-                    run(attempt.getOperation(), new ReadView(rows, revision, nowMillis, attempt.getIsStrong())));
+            return completed(run(
+                    attempt.getOperation(), commands, new ReadView(rows, revision, nowMillis, attempt.getIsStrong())));
         } catch (NeedsEvaluator needed) {
             return declined(needed.mayRecur());
         } catch (WrongPartition foreignKey) {
@@ -111,8 +72,6 @@ public final class ReadAttempts {
             return completed(rejected.outcome());
         } catch (MeteredRows.LimitExceeded exceeded) {
             return completed(Rejected.outcome(exceeded.reason, exceeded.getMessage()));
-        } catch (Limits.Exceeded exceeded) {
-            return completed(Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, Exceptions.messageOf(exceeded)));
         } catch (RowReader.Failure | KeyLocked | WorkMemory.Exhausted | Invariant.Broken failure) {
             throw failure;
         } catch (RuntimeException bug) {
@@ -121,8 +80,8 @@ public final class ReadAttempts {
         }
     }
 
-    private static Outcome run(Operation operation, KeySpace keys) throws Rejected {
-        if (!OperationType.of(operation).isComplete().test(operation)) {
+    private static Outcome run(Operation operation, CommandTable commands, KeySpace keys) throws Rejected {
+        if (!OperationType.of(operation).isComplete().test(operation, commands)) {
             throw new Rejected(ErrorReason.MALFORMED_OPERATION, "the replica does not know the operation");
         }
         if (operation.hasSlots()) {
@@ -130,7 +89,7 @@ public final class ReadAttempts {
         }
         var outcome = Outcome.newBuilder();
         if (operation.hasRedis()) {
-            OperationType.redis(operation, keys, outcome);
+            commands.run(operation, keys, outcome);
         } else {
             var writes = new KeyWrites(keys, operation.getTable());
             outcome.setTransaction(Transactions.run(writes, operation.getTransaction()));

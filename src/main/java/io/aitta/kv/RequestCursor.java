@@ -209,9 +209,11 @@ public final class RequestCursor {
      * implies no effect.
      */
     private byte[] fromOwnSession(byte[] encoded) {
-        return OperationType.decode(encoded)
+        return OperationType.decode(encoded, entry.commands())
                 .flatMap(operation -> retries.respond(
-                        operation.getSession(), Operations.checksum(operation), entry.timestampMillis()))
+                        operation.getSession(),
+                        Operations.checksum(operation, entry.commands()),
+                        entry.timestampMillis()))
                 .filter(outcome -> !entry.parse(Outcome.parser(), outcome).hasRejected())
                 .orElseGet(() -> Rejected.outcome(ErrorReason.OUTCOME_UNKNOWN, "its session has been forgotten")
                         .toByteArray());

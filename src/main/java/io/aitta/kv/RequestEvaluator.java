@@ -92,7 +92,7 @@ final class RequestEvaluator {
     }
 
     private Verdict add(byte[] encoded, int tag) {
-        var operation = OperationType.decode(encoded, scratch)
+        var operation = OperationType.decode(encoded, entry.commands(), scratch)
                 .filter(decoded -> !decoded.hasPoll())
                 .orElse(null);
         if (operation == null) {
@@ -157,7 +157,7 @@ final class RequestEvaluator {
     }
 
     private Verdict addWrite(Operation operation, boolean mayDefer) {
-        int keysChecksum = operation.hasSession() ? Operations.checksum(operation) : 0;
+        int keysChecksum = operation.hasSession() ? Operations.checksum(operation, entry.commands()) : 0;
         if (operation.hasSession()) {
             var known = retries.respond(operation.getSession(), keysChecksum, entry.timestampMillis());
             if (known.isPresent()) {

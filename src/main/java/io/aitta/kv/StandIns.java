@@ -2,10 +2,8 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.WakeUp;
-import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -27,17 +25,15 @@ public final class StandIns {
      * @param command a serialized blocking command with valid arguments
      * @param id unique for this call
      */
-    public static List<StandIn> of(byte[] command, ByteString id) {
-        var request = OperationType.decode(command).orElseThrow().getRedis();
-        var blocking = DataCommands.blocking(request.getCommands(0)).orElseThrow();
+    public static List<StandIn> of(byte[] command, ByteString id, CommandTable commands) {
+        var request = OperationType.decode(command, commands).orElseThrow().getRedis();
+        var blocking = commands.blocking(request.getCommands(0)).orElseThrow();
         var keys = blocking.keys();
         var standIns = new ArrayList<StandIn>();
         for (int i = 0; i < keys.size(); i++) {
             // XREAD may name a stream twice, with different ids.
             if (blocking.group().isEmpty() || keys.indexOf(keys.get(i)) == i) {
-                var single = blocking.type() == ValueType.VALUE_TYPE_STREAM
-                        ? ofStream(request.getCommands(0), keys.size(), i)
-                        : pop(blocking.type(), keys.get(i));
+                var single = commands.standIn(request.getCommands(0), blocking, i);
                 var wakeUp = WakeUp.newBuilder().setId(id).setKey(keys.get(i));
                 var operation = Operation.newBuilder()
                         .setRedis(request.toBuilder().setCommands(0, single))
@@ -54,23 +50,5 @@ public final class StandIns {
     /** The command as a transaction that is tried once. Its outcome has what is needed to put popped elements back. */
     public static byte[] attemptOf(byte[] command) {
         return Operations.with(command, Operation.newBuilder().setWait(Wait.getDefaultInstance()));
-    }
-
-    private static RedisCommand pop(ValueType type, ByteString key) {
-        return RedisCommand.newBuilder()
-                .addArguments(ByteString.copyFromUtf8(type == ValueType.VALUE_TYPE_LIST ? "blpop" : "bzpopmin"))
-                .addArguments(key)
-                .addArguments(ByteString.copyFromUtf8("0"))
-                .build();
-    }
-
-    /** XREAD or XREADGROUP for one of its streams. Their arguments end with all keys, and then all ids. */
-    static RedisCommand ofStream(RedisCommand read, int streams, int position) {
-        int firstKey = read.getArgumentsCount() - 2 * streams;
-        return RedisCommand.newBuilder()
-                .addAllArguments(read.getArgumentsList().subList(0, firstKey))
-                .addArguments(read.getArguments(firstKey + position))
-                .addArguments(read.getArguments(firstKey + streams + position))
-                .build();
     }
 }

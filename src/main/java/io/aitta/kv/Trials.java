@@ -1,7 +1,6 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
@@ -31,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * @param nowMillis the current time in Unix milliseconds, which decides whether keys have expired
  * @param nanos a monotonic clock
  */
-public record Trials(ApplyStateRecord applied, boolean announcesExpired, long nowMillis, LongSupplier nanos) {
+public record Trials(
+        CommandTable commands, ApplyStateRecord applied, boolean announcesExpired, long nowMillis, LongSupplier nanos) {
     private static final long COMMAND_NANOS = 1_000_000_000;
 
     /**
@@ -76,16 +76,16 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
         return trials;
     }
 
-    private static boolean readsOnlyValues(GetOperation get) {
+    private boolean readsOnlyValues(GetOperation get) {
         var request = get.getRedis();
-        var command = request.getCommandsCount() == 1 ? DataCommands.find(request.getCommands(0)) : null;
-        return Queries.needsOnlyValue(get) || command != null && command.access() == DataCommand.Access.READ_VALUE;
+        return Queries.needsOnlyValue(get)
+                || request.getCommandsCount() == 1 && commands.readsOnlyValues(request.getCommands(0));
     }
 
-    private static List<ByteString> keysOf(GetOperation get) {
+    private List<ByteString> keysOf(GetOperation get) {
         return Queries.needsOnlyValue(get)
                 ? List.of(get.getKey())
-                : DataCommands.keysOf(get.getRedis().getCommands(0));
+                : commands.keysOf(get.getRedis().getCommands(0));
     }
 
     private Trial.End read(GetOperation get, RowReader rows) {
@@ -93,6 +93,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
         var limit = new TimeLimit(hasScript ? SCRIPT_NANOS : COMMAND_NANOS, nanos);
         attempt(() -> Queries.serve(
                 get,
+                commands,
                 rows,
                 SlotRanges.of(applied),
                 applied.getRevision(),
@@ -109,7 +110,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
      * @param memory for a trial that needs more than a small request gets
      */
     public Trial ofWrite(byte[] encoded, long limitNanos, WorkMemory memory) {
-        return (rows, effort) -> OperationType.decode(encoded)
+        return (rows, effort) -> OperationType.decode(encoded, commands)
                 .filter(operation -> OperationType.of(operation).hasAction())
                 .map(operation ->
                         attempt(() -> write(operation, rows, timeLimit(operation, limitNanos, effort), memory)))
@@ -124,7 +125,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
     private void write(Operation operation, RowReader rows, TimeLimit limit, WorkMemory memory) throws Rejected {
         try (var claim = memory.claim()) {
             var metered = MeteredRows.ofEntry(rows, SlotRanges.of(applied), limit, claim, false, Optional.empty());
-            write(operation, WriteView.ofTrial(metered, applied, new LogClock(nowMillis), announcesExpired));
+            write(operation, commands, WriteView.ofTrial(metered, applied, new LogClock(nowMillis), announcesExpired));
         }
     }
 
@@ -135,17 +136,18 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
      * @param revision the revision before the write
      * @param clock the time of the write; the trial does not advance this clock
      */
-    public static void run(Operation operation, MeteredRows rows, long revision, LogClock clock) {
+    public static void run(
+            Operation operation, CommandTable commands, MeteredRows rows, long revision, LogClock clock) {
         var state = ApplyStateRecord.newBuilder()
                 .setRevision(revision)
                 .setMayHoldCollections(true)
                 .build();
-        attempt(() -> write(operation, WriteView.ofTrial(rows, state, clock.copy(), false)));
+        attempt(() -> write(operation, commands, WriteView.ofTrial(rows, state, clock.copy(), false)));
     }
 
-    private static void write(Operation operation, WriteView keys) throws Rejected {
+    private static void write(Operation operation, CommandTable commands, WriteView keys) throws Rejected {
         keys.begin(Operations.maxBytes(operation));
-        keys.run(operation, Outcome.newBuilder());
+        keys.run(operation, commands, Outcome.newBuilder());
     }
 
     private static Trial.End attempt(Attempt attempt) {

@@ -5,7 +5,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.Rejected;
@@ -135,8 +134,9 @@ final class WaiterService {
             // A stand-in only tests whether an element is available, so undo its pop. The sending node has validated
             // the arguments, so blocking() can parse them.
             entry.rollBack();
-            var standIn =
-                    DataCommands.blocking(operation.getRedis().getCommands(0)).orElseThrow();
+            var standIn = entry.commands()
+                    .blocking(operation.getRedis().getCommands(0))
+                    .orElseThrow();
             if (foundNothing || isReserved(operation.getWakeUp().getKey(), operation, standIn, entry)) {
                 return block(operation, lane, since, standIn, entry);
             }
@@ -148,7 +148,7 @@ final class WaiterService {
         }
         // Only a command that has replied nil or has written is known to have valid arguments, which blocking() parses.
         var blocking = foundNothing || entry.hasWritten()
-                ? DataCommands.blocking(operation.getRedis().getCommands(0))
+                ? entry.commands().blocking(operation.getRedis().getCommands(0))
                 : Optional.<Blocking>empty();
         if (blocking.isPresent() && waiters.overtakesWaiter(blocking.get(), since, entry.ownChanges())) {
             entry.rollBack();

@@ -3,7 +3,6 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.record.v1.Change;

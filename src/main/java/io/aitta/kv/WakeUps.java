@@ -1,7 +1,6 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.proto.record.v1.WakeUp;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

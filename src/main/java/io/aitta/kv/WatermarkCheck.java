@@ -38,6 +38,8 @@ public final class WatermarkCheck {
 
     /** The primary's applied state, which may advance between any two calls. */
     public interface Source {
+        CommandTable commands();
+
         ApplyStateRecord applied();
 
         /** The time by which a strong read would now decide whether a key has expired, in Unix milliseconds. */
@@ -126,7 +128,11 @@ public final class WatermarkCheck {
                 return false;
             }
             add(withoutElements(Queries.serve(
-                    get, row.hasValue() ? Optional.of(row.getValue()) : Optional.empty(), nowMillis, source::onBug)));
+                    get,
+                    source.commands(),
+                    row.hasValue() ? Optional.of(row.getValue()) : Optional.empty(),
+                    nowMillis,
+                    source::onBug)));
         }
         return true;
     }
@@ -142,7 +148,7 @@ public final class WatermarkCheck {
 
     private boolean serveCommand(GetOperation get) {
         var outcome = source.get(List.of(get), source.nowMillis()).get(0);
-        for (var key : DataCommands.keysOf(get.getRedis().getCommands(0))) {
+        for (var key : source.commands().keysOf(get.getRedis().getCommands(0))) {
             var header = source.get(List.of(rowOf(key, true)), 0).get(0);
             if (!isUnchanged(key, header, source.nowMillis())) {
                 return false;

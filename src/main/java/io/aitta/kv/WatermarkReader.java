@@ -3,7 +3,7 @@ package io.aitta.kv;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Invariant;
-import io.aitta.kv.redis.Replies;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -152,7 +152,8 @@ public final class WatermarkReader {
         }
         try {
             if (receivedBytes > UNCLAIMED_BYTES) {
-                memory.add(response.getSerializedSize() + (long) Replies.ELEMENT_BYTES * response.getOutcomesCount());
+                memory.add(
+                        response.getSerializedSize() + (long) SizeLimits.DECODED_ELEMENT * response.getOutcomesCount());
             }
             return true;
         } catch (WorkMemory.Exhausted busy) {

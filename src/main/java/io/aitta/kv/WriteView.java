@@ -7,7 +7,6 @@ import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
-import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
@@ -37,6 +36,7 @@ import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.WatchedKey;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -159,11 +159,11 @@ final class WriteView extends KeySpace {
     }
 
     /** Runs an operation after {@link #begin}. If this method throws, the caller must roll back. */
-    void run(Operation operation, Outcome.Builder outcome) throws Rejected {
+    void run(Operation operation, CommandTable commands, Outcome.Builder outcome) throws Rejected {
         var own = Operations.logsNetEffect(operation) ? new Drafts(rows()) : null;
         drafts = own;
         try {
-            OperationType.of(operation).action().run(operation, this, outcome);
+            OperationType.of(operation).action().run(operation, commands, this, outcome);
         } finally {
             drafts = null;
         }
@@ -334,7 +334,7 @@ final class WriteView extends KeySpace {
     /** Redis commands may name the empty key, so that programs can read or delete it, but must not create it. */
     private static void requireStorable(ByteString key) {
         if (key.isEmpty()) {
-            throw RedisException.emptyKey();
+            throw new MeteredRows.LimitExceeded(ErrorReason.REQUEST_TOO_LARGE, "a key has at least one byte");
         }
     }
 

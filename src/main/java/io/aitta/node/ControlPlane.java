@@ -15,6 +15,7 @@ import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.PrimaryTransfer;
+import io.aitta.search.service.IndexSplitVeto;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.Regions;
 import java.time.Duration;
@@ -167,6 +168,7 @@ final class ControlPlane {
                         view,
                         monitor,
                         data.router(),
+                        new IndexSplitVeto(data.router()),
                         data.agents(),
                         known -> {
                             link.placements().clusterChanged(known);

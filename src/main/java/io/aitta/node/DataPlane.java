@@ -94,6 +94,7 @@ public record DataPlane(
         var resources = environment.resources();
         return new PartitionRouter(
                 environment.self(),
+                resources.commands(),
                 resources.replicas(),
                 resources.clock(),
                 resources.stalls(),

@@ -9,6 +9,7 @@ import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.RegionFailover;
+import io.aitta.search.service.IndexSplitVeto;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -44,6 +45,7 @@ record Frontend(
                 data.agents(),
                 base.live(),
                 data.router(),
+                new IndexSplitVeto(data.router()),
                 settings.limits(),
                 OrchestratorSettings.splits(settings.config()),
                 backups::add);

@@ -10,6 +10,7 @@ import io.aitta.config.HealthSettings;
 import io.aitta.config.LiveSettings;
 import io.aitta.config.QuotaSettings;
 import io.aitta.config.Settings;
+import io.aitta.kv.DataCommands;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.Tracing;
@@ -99,7 +100,8 @@ record NodeBase(
         var storage = lifecycle.opened(NodeStorage.open(live, directory, metrics.journal(), corruption));
         var coldReads =
                 new ColdReads(storage.store().diskLatency(), sections.replica().ioThreads());
-        var resources = NodeResources.create(new NodeClock(), new HeapBudget(), coldReads, corruption);
+        var resources =
+                NodeResources.create(DataCommands.TABLE, new NodeClock(), new HeapBudget(), coldReads, corruption);
         preparation.accept(storage);
         lifecycle.onAbort(storage.store()::skipFlushAtClose);
         var startupState = new StartupState(

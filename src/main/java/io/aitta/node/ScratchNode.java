@@ -16,6 +16,7 @@ import io.aitta.config.LiveSettings;
 import io.aitta.config.Settings;
 import io.aitta.health.ClusterHealth;
 import io.aitta.health.HealthMonitor;
+import io.aitta.kv.DataCommands;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Tracing;
 import io.aitta.orchestrator.TopologyView;
@@ -116,6 +117,7 @@ final class ScratchNode {
         opened.register(store::close);
         store.skipFlushAtClose();
         resources = NodeResources.create(
+                DataCommands.TABLE,
                 new NodeClock(),
                 new HeapBudget(share -> BYTES_PER_HEAP_SHARE),
                 new ColdReads(store.diskLatency(), 1),

@@ -15,10 +15,14 @@ import io.aitta.api.http.HttpService;
 import io.aitta.api.http.HttpSystem;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
+import io.aitta.api.keys.RedisCalls;
+import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.NodeServices;
 import io.aitta.api.redis.server.RedisServer;
+import io.aitta.api.scan.DumpedElements;
 import io.aitta.api.scan.KeyBrowser;
+import io.aitta.api.scan.ScanService;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
@@ -28,6 +32,8 @@ import io.aitta.config.LiveSettings;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.Settings;
 import io.aitta.config.SettingsReport;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.metrics.Metrics;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.host.CriticalActors;
@@ -102,7 +108,15 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
         var data = node.data();
         var router = data.router();
         var scripts = new ScriptRegistry(router);
-        var keyBrowser = new KeyBrowser(router, scripts, node.tables(), settings.limits());
+        var commands = new RedisCalls(
+                router,
+                node.tables(),
+                new RequestValidator(node.admission().limits()),
+                data.pubSub().committed(),
+                scripts);
+        var keyBrowser = new KeyBrowser(
+                new ScanService(router, node.tables(), settings.limits(), ElementCodec.ALL_TYPES),
+                new DumpedElements(commands));
         var settingsReport = new SettingsReport(live);
         var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         var changes = new ChangeTails(router, node.placements(), bulk, node.heap());
@@ -116,8 +130,9 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 new GrpcServer.Services(
                         router,
                         changes,
-                        data.pubSub().committed(),
-                        scripts,
+                        DataCommands.TABLE,
+                        commands,
+                        ElementCodec.ALL_TYPES,
                         node.tables(),
                         node.admin(),
                         node.loads(),
@@ -183,7 +198,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 httpGuard(settings, security),
                 security.protection().audit(),
                 node.admission(),
-                new RequestRecorder(node.metrics()),
+                new RequestRecorder(node.metrics(), DataCommands.TABLE),
                 ApiRoute.all(grpc::call),
                 live::defaultDeadline,
                 List.of(node.metrics().route(), DashboardRoutes.create(), members));

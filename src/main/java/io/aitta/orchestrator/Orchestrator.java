@@ -78,6 +78,7 @@ public final class Orchestrator {
             TopologyView view,
             ClusterHealth health,
             PartitionAccess access,
+            SplitVeto splitVeto,
             NodeAgentClient agents,
             Consumer<KnownCluster> onWelcome,
             Consumer<Optional<String>> onRejoining,
@@ -133,6 +134,7 @@ public final class Orchestrator {
         final TimerScheduler<OrchestratorMessage> timers;
         final OrchestratorSettings settings;
         final MetaStore meta;
+        final SplitSeals splitSeals;
         final TopologyView view;
         final NodeId self;
         final ClusterHealth health;
@@ -158,6 +160,7 @@ public final class Orchestrator {
             this.newDecider = newDecider;
             this.outlet = outlet;
             meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
+            splitSeals = new SplitSeals(node.splitVeto());
             view = node.view();
             self = node.info().id();
             health = node.health();

@@ -251,7 +251,7 @@ final class ReconcilerLoop {
                 usage(up, now)
                         .thenApplyAsync(
                                 usage -> decider.decide(shown, up, unhealthy, usage, known, now, wallMillis), executor)
-                        .thenCompose(actions -> new SplitSeals(shared.meta.access()).apply(actions, shown)),
+                        .thenCompose(actions -> shared.splitSeals.apply(actions, shown)),
                 OrchestratorMessage.Reconciled::new);
     }
 

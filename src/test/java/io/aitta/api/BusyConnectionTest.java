@@ -8,6 +8,7 @@ import io.aitta.Await;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.watch.WatchService;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.proto.v1.WatchRequest;
 import java.time.Duration;
 import java.util.Iterator;
@@ -37,7 +38,8 @@ class BusyConnectionTest {
         var topology = new FakeTopology();
         topology.publish(FakeTopology.of(3, "default", 1));
         var changes = new FakeChanges(topology);
-        var watch = new WatchService(changes, new Routing(topology), new RequestValidator(OpenServer.LIMITS))
+        var watch = new WatchService(
+                        changes, new Routing(topology), new RequestValidator(OpenServer.LIMITS), ElementCodec.ALL_TYPES)
                 .watch(
                         WatchRequest.newBuilder().setTable("default").build(),
                         TestCalls.within(Duration.ofMinutes(1)).chargedTo(memory))

@@ -9,15 +9,21 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.api.admin.FakeAdmin;
 import io.aitta.api.grpc.GrpcServer;
 import io.aitta.api.http.HttpService;
-import io.aitta.api.pubsub.Publisher;
+import io.aitta.api.keys.RedisCalls;
+import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.scan.DumpedElements;
 import io.aitta.api.scan.KeyBrowser;
+import io.aitta.api.scan.ScanService;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.GrpcSettings;
 import io.aitta.config.LimitSettings;
 import io.aitta.config.SettingsReport;
 import io.aitta.config.TestSettings;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Tracing;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Http;
 import io.aitta.proto.v1.Loads;
@@ -27,6 +33,7 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.StatusProto;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -70,8 +77,9 @@ public final class OpenServer implements AutoCloseable {
         var services = new GrpcServer.Services(
                 partitions,
                 changes,
-                Publisher.NONE,
-                new ScriptRegistry(partitions),
+                DataCommands.TABLE,
+                commands(partitions, new Routing(topology), limits),
+                ElementCodec.ALL_TYPES,
                 new Routing(topology),
                 admin.service,
                 OpenServer::noLoads,
@@ -84,11 +92,30 @@ public final class OpenServer implements AutoCloseable {
         channel = newChannel();
     }
 
+    /** Serves commands, but delivers no published messages. */
+    public static CommandService commands(PartitionAccess partitions, Routing routing, LimitSettings limits) {
+        return new RedisCalls(
+                partitions,
+                routing,
+                new RequestValidator(limits),
+                (partition, publishedIn) -> CompletableFuture.completedFuture(null),
+                new ScriptRegistry(partitions));
+    }
+
+    public static CommandService fakeCommands() {
+        return commands(new FakePartitions(), new Routing(new FakeTopology()), LIMITS);
+    }
+
+    public static KeyBrowser keyBrowser(PartitionAccess partitions, Routing routing) {
+        return new KeyBrowser(
+                new ScanService(partitions, routing, LIMITS, ElementCodec.ALL_TYPES),
+                new DumpedElements(commands(partitions, routing, LIMITS)));
+    }
+
     /** The service Http, with fakes behind it. */
     public static Http httpService(Call call) {
         var partitions = new FakePartitions();
-        var keyBrowser =
-                new KeyBrowser(partitions, new ScriptRegistry(partitions), new Routing(new FakeTopology()), LIMITS);
+        var keyBrowser = keyBrowser(partitions, new Routing(new FakeTopology()));
         return new HttpService(keyBrowser, new SettingsReport(TestSettings.DEFAULTS), call);
     }
 

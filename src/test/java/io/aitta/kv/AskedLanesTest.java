@@ -149,7 +149,8 @@ class AskedLanesTest {
         write("expire q 60");
         String read = fill.startsWith("zadd") ? "zrange q 0 -1 withscores" : "lrange q 0 -1";
         var before = List.of(write(read), write("pexpiretime q"));
-        byte[] putBack = Operations.putBack(encode(pop), block("own", pop)).orElseThrow();
+        byte[] putBack = Operations.putBack(encode(pop), block("own", pop), DataCommands.TABLE)
+                .orElseThrow();
 
         evaluator.rejectGrowth(Optional.of("the disk is full"));
         evaluate(List.of(putBack));
@@ -161,7 +162,7 @@ class AskedLanesTest {
     void anElementIsNotPutBackAfterItsKeyWouldHaveExpired() {
         write("rpush q a");
         write("expire q 1");
-        byte[] putBack = Operations.putBack(encode("blpop q 0"), block("own", "blpop q 0"))
+        byte[] putBack = Operations.putBack(encode("blpop q 0"), block("own", "blpop q 0"), DataCommands.TABLE)
                 .orElseThrow();
 
         nowMillis += 1_000;
@@ -175,7 +176,8 @@ class AskedLanesTest {
         write("rpush q a");
         String move = "blmove q taken left right 0";
 
-        assertThat(Operations.putBack(encode(move), block("own", move))).isEmpty();
+        assertThat(Operations.putBack(encode(move), block("own", move), DataCommands.TABLE))
+                .isEmpty();
     }
 
     private void blockForLong(String node, String command) {

@@ -157,6 +157,7 @@ public final class BusyPartition {
         try {
             return Queries.serve(
                             get.build(),
+                            DataCommands.TABLE,
                             new Rows(),
                             SlotRange.ALL,
                             state.revision,

@@ -58,7 +58,7 @@ class DeclinedAttemptsTest {
         var older = request.toBuilder();
         older.getTableBuilder().setClusterVersion(Release.CURRENT.minVersion());
 
-        assertThat(ReadAttempts.isPossible(request)).isTrue();
-        assertThat(ReadAttempts.isPossible(older.build())).isFalse();
+        assertThat(DataCommands.mayBeRead(request)).isTrue();
+        assertThat(DataCommands.mayBeRead(older.build())).isFalse();
     }
 }

@@ -100,6 +100,7 @@ public final class EvaluatorBuilder {
 
     private EvaluatorSettings settings() {
         return new EvaluatorSettings(
+                DataCommands.TABLE,
                 ownNode,
                 recoveryEpoch,
                 isEssential,

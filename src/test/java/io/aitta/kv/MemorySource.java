@@ -12,11 +12,17 @@ import java.util.List;
 record MemorySource(MemoryState state, ApplyStateRecord applied, LockedKeys locked, long nowMillis, boolean isSlow)
         implements WatermarkCheck.Source {
     @Override
+    public CommandTable commands() {
+        return DataCommands.TABLE;
+    }
+
+    @Override
     public List<GetOutcome> get(List<GetOperation> gets, long atMillis) {
         var unlimited = new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0);
         return gets.stream()
                 .map(get -> Queries.serve(
                         get,
+                        DataCommands.TABLE,
                         locked.guard(state),
                         SlotRanges.of(applied),
                         applied.getRevision(),

@@ -203,11 +203,12 @@ public final class MemoryState implements RowReader {
             var row = Optional.ofNullable(get(RowLayout.value(get.getKey())))
                     .map(bytes -> parse(StoredValue.parser(), bytes));
             if (!Queries.needsChunks(get, row)) {
-                return Queries.serve(get, row, nowMillis, Throwable::printStackTrace);
+                return Queries.serve(get, DataCommands.TABLE, row, nowMillis, Throwable::printStackTrace);
             }
         }
         return Queries.serve(
                 get,
+                DataCommands.TABLE,
                 this,
                 SlotRange.ALL,
                 applied.getRevision(),

@@ -27,19 +27,23 @@ class OperationsTest {
 
     @Test
     void operationsThatCanAddDataAreRecognizedFromTheirEncoding() {
-        assertThat(Operations.adds(Operations.set(KEY, KEY, SESSION))).isTrue();
-        assertThat(Operations.adds(TestOperations.append(KEY, KEY, 0, 100, SESSION)))
+        assertThat(Operations.adds(Operations.set(KEY, KEY, SESSION), DataCommands.TABLE))
                 .isTrue();
-        assertThat(Operations.adds(TestOperations.increment(KEY, 1, 0, SESSION)))
+        assertThat(Operations.adds(TestOperations.append(KEY, KEY, 0, 100, SESSION), DataCommands.TABLE))
+                .isTrue();
+        assertThat(Operations.adds(TestOperations.increment(KEY, 1, 0, SESSION), DataCommands.TABLE))
                 .isTrue();
 
-        assertThat(Operations.adds(Operations.delete(KEY, SESSION))).isFalse();
-        assertThat(Operations.adds(TestOperations.expire(KEY, 1, SESSION))).isFalse();
-        assertThat(Operations.adds(Operations.deleteRange(KeySpan.ALL, SESSION)))
+        assertThat(Operations.adds(Operations.delete(KEY, SESSION), DataCommands.TABLE))
                 .isFalse();
-        assertThat(Operations.adds(Operations.removeExpired(1))).isFalse();
-        assertThat(Operations.adds(new byte[0])).isFalse();
-        assertThat(Operations.adds(new byte[1])).isFalse();
+        assertThat(Operations.adds(TestOperations.expire(KEY, 1, SESSION), DataCommands.TABLE))
+                .isFalse();
+        assertThat(Operations.adds(Operations.deleteRange(KeySpan.ALL, SESSION), DataCommands.TABLE))
+                .isFalse();
+        assertThat(Operations.adds(Operations.removeExpired(1), DataCommands.TABLE))
+                .isFalse();
+        assertThat(Operations.adds(new byte[0], DataCommands.TABLE)).isFalse();
+        assertThat(Operations.adds(new byte[1], DataCommands.TABLE)).isFalse();
     }
 
     @Test
@@ -51,10 +55,10 @@ class OperationsTest {
                 .setSet(TransactionOperation.Set.newBuilder().setKey(KEY).setValue(KEY))
                 .build();
         var transaction = TransactionRequest.newBuilder().addThenOperations(delete);
-        assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
+        assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION), DataCommands.TABLE))
                 .isFalse();
         transaction.addElseOperations(set);
-        assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
+        assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION), DataCommands.TABLE))
                 .isTrue();
     }
 
@@ -63,16 +67,20 @@ class OperationsTest {
         var delete = Commands.command("hdel", KEY, KEY);
         var set = Commands.command("hset", KEY, KEY, KEY);
 
-        assertThat(Operations.adds(Commands.write(Commands.request(delete)))).isFalse();
-        assertThat(Operations.adds(Commands.write(Commands.request(set)))).isTrue();
-        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, delete)))))
+        assertThat(Operations.adds(Commands.write(Commands.request(delete)), DataCommands.TABLE))
                 .isFalse();
-        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, set)))))
+        assertThat(Operations.adds(Commands.write(Commands.request(set)), DataCommands.TABLE))
                 .isTrue();
-        assertThat(Operations.adds(Commands.write("nosuch"))).isFalse();
+        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, delete))), DataCommands.TABLE))
+                .isFalse();
+        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, set))), DataCommands.TABLE))
+                .isTrue();
+        assertThat(Operations.adds(Commands.write("nosuch"), DataCommands.TABLE))
+                .isFalse();
 
         var fields = Operation.newBuilder();
         fields.getSetFieldsBuilder().setKey(KEY).addFieldsBuilder().setName(KEY).setValue(KEY);
-        assertThat(Operations.adds(Operations.encode(fields, SESSION))).isTrue();
+        assertThat(Operations.adds(Operations.encode(fields, SESSION), DataCommands.TABLE))
+                .isTrue();
     }
 }

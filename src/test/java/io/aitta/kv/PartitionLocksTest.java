@@ -291,7 +291,7 @@ class PartitionLocksTest {
         byte[] operation = Operations.set(bytes("a"), bytes("again"), stamp);
         var probe = SessionRecord.newBuilder()
                 .setStamp(stamp)
-                .setKeysChecksum(Operations.checksum(Operation.parseFrom(operation)));
+                .setKeysChecksum(Operations.checksum(Operation.parseFrom(operation), DataCommands.TABLE));
         var outcome = Outcome.newBuilder().setMarker(true).build();
 
         assertThat(lockRequest(lock(1, "a").addSessions(probe)).getKnownOutcomesList())

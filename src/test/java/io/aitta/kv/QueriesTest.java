@@ -32,11 +32,13 @@ class QueriesTest {
                 .build();
         return Queries.serve(
                 get,
+                DataCommands.TABLE,
                 new ReadView(
                         key -> {
                             throw failure;
                         },
                         0),
+                null,
                 bugs::add);
     }
 }

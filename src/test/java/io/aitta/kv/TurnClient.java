@@ -247,7 +247,10 @@ final class TurnClient {
                     || each.isScript && pending.size() > 1) {
                 return COORDINATOR;
             }
-            Operations.keysOf(OperationType.decode(each.operation).orElseThrow())
+            Operations.keysOf(
+                            OperationType.decode(each.operation, DataCommands.TABLE)
+                                    .orElseThrow(),
+                            DataCommands.TABLE)
                     .forEach(key -> owners.add(partitionOf(key)));
         }
         return owners.size() == 1 ? owners.iterator().next() : COORDINATOR;

@@ -75,7 +75,7 @@ final class TurnReads {
                 call.after = Iterables.getLast(calls, null);
                 calls.add(call);
                 var request = TurnCommands.operationOf(commands, false, null).getRedis();
-                reads.add(DividedRead.of(
+                reads.add(DividedCommands.of(
                         GetOperation.newBuilder().setRedis(request).build(), world.slotMap));
             }
             world.calls.addAll(calls);

@@ -61,7 +61,7 @@ class WatermarkReaderTest {
                 .map(request -> GetOperation.newBuilder().setRedis(request).build())
                 .toList();
 
-        assertThat(read(gets.stream().map(get -> DividedRead.of(get, SLOTS)).toArray(DividedRead[]::new)))
+        assertThat(read(gets.stream().map(get -> DividedCommands.of(get, SLOTS)).toArray(DividedRead[]::new)))
                 .isEqualTo(gets.stream()
                         .map(get -> DividedRead.outcomeOf(state.get(get, nowMillis)))
                         .toList());
@@ -152,23 +152,23 @@ class WatermarkReaderTest {
         var get = Commands.read(mget).toBuilder().setMaxReplyBytes(8 << 20);
         get.getRedisBuilder().getTableBuilder().setMaxRequestBytes(8 << 20);
 
-        var outcome = read(DividedRead.of(get.build(), SLOTS)).get(0);
+        var outcome = read(DividedCommands.of(get.build(), SLOTS)).get(0);
         assertThat(outcome.equals(DividedRead.outcomeOf(state.get(get.build(), nowMillis))))
                 .isTrue();
         assertThat(requests).isBetween(16, 24);
 
-        assertThat(read(DividedRead.of(Commands.read(mget), SLOTS)))
+        assertThat(read(DividedCommands.of(Commands.read(mget), SLOTS)))
                 .as("above the limit")
                 .isEmpty();
         memory.claim().add(1);
-        assertThat(read(DividedRead.of(get.build(), SLOTS)))
+        assertThat(read(DividedCommands.of(get.build(), SLOTS)))
                 .as("beside another large read")
                 .isEmpty();
     }
 
     @Test
     void thePrecheckOfABlockingCommandHasAnOutcomeOnlyIfItFindsNothing() {
-        var pop = DividedRead.ofPrecheck(Commands.request(command("brpop", "a", "b", 0)), SLOTS);
+        var pop = DividedCommands.ofPrecheck(Commands.request(command("brpop", "a", "b", 0)), SLOTS);
         var xread = divide("xread", "streams", "a", "b", 5, 5);
         assertThat(read(pop)).hasSize(1);
 
@@ -212,7 +212,7 @@ class WatermarkReaderTest {
     }
 
     private static DividedRead divide(Object... arguments) {
-        return DividedRead.of(Commands.read(command(arguments)), SLOTS);
+        return DividedCommands.of(Commands.read(command(arguments)), SLOTS);
     }
 
     private void lock(int turn, String... lockedKeys) {

@@ -16,6 +16,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
+import io.aitta.search.service.IndexSplitVeto;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -328,6 +329,7 @@ class OrchestratorClusterTest {
                             view,
                             health,
                             meta,
+                            new IndexSplitVeto(meta),
                             new FakeNodeAgents(),
                             welcomes::add,
                             obstacle -> {},

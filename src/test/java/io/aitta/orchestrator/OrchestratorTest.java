@@ -23,6 +23,7 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
+import io.aitta.search.service.IndexSplitVeto;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -955,7 +956,8 @@ class OrchestratorTest {
                 LoadSupervisor.Timeouts.withMergeTimeout(Duration.ofSeconds(45).toNanos()),
                 new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true, SplitSettings.MANUAL));
         // The other parts are for the registrar.
-        var node = new Orchestrator.Node(node("n1"), null, view, health, meta, agents, null, null, null);
+        var node = new Orchestrator.Node(
+                node("n1"), null, view, health, meta, new IndexSplitVeto(meta), agents, null, null, null);
         return KIT.spawn(Orchestrator.create(settings, node, () -> reconciling, topology -> last = topology));
     }
 

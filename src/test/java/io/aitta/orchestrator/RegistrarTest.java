@@ -7,6 +7,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.health.FakeHealth;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.search.service.IndexSplitVeto;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
@@ -153,6 +154,7 @@ class RegistrarTest {
                 view,
                 new FakeHealth(),
                 new FakeMeta(),
+                new IndexSplitVeto(new FakeMeta()),
                 new FakeNodeAgents(),
                 told::add,
                 obstacle -> {},

@@ -11,6 +11,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.raft.Term;
+import io.aitta.search.service.IndexSplitVeto;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
@@ -69,7 +70,8 @@ class SplitSealsTest {
                     .getArgumentsList());
             return completedFuture(new WriteReply.Unknown("no response"));
         });
-        new SplitSeals(access).apply(new Actions(List.of(split()), List.of(), Set.of(), 0, List.of(), 0), topology);
+        new SplitSeals(new IndexSplitVeto(access))
+                .apply(new Actions(List.of(split()), List.of(), Set.of(), 0, List.of(), 0), topology);
         return sent.stream().map(ByteString::toStringUtf8).toList();
     }
 }

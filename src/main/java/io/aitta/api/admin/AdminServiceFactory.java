@@ -11,6 +11,7 @@ import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.RegionFailover;
+import io.aitta.orchestrator.SplitVeto;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.load.LoadHeartbeats;
@@ -45,6 +46,7 @@ public record AdminServiceFactory(
         NodeAgentClient agents,
         LiveSettings settings,
         PartitionAccess partitions,
+        SplitVeto splitVeto,
         LimitSettings limits,
         SplitPolicy.Settings splits,
         Consumer<RecordBackupRequest> continuousBackup) {
@@ -71,7 +73,7 @@ public record AdminServiceFactory(
             Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover) {
         var commands = new AdminCommandSender(view, submit);
         var live = new LiveStateCollector(agents, health);
-        var tables = new TableService(commands, view, messages, live, limits, partitions);
+        var tables = new TableService(commands, view, messages, live, limits, splitVeto);
         var nodes = new NodeService(commands, view, messages, live);
         var users = new UserService(commands, view, health, access);
         var replicas = new ReplicaService(commands, view, messages, live, planned);

@@ -8,9 +8,9 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
 import io.aitta.config.LimitSettings;
+import io.aitta.orchestrator.SplitVeto;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.CrossPartitionReports;
-import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.AlterTableRequest;
@@ -51,7 +51,7 @@ record TableService(
         TopologySource messages,
         LiveStateCollector live,
         LimitSettings limits,
-        PartitionAccess access) {
+        SplitVeto splitVeto) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
         checkValueLimit(request.getOptions(), limits);
         return commands.send(request, call).thenApply(done -> {
@@ -74,8 +74,7 @@ record TableService(
 
     CompletionStage<SplitTableResponse> splitTable(SplitTableRequest request, Call call) {
         commands.check(request);
-        return SplitGuard.requireNoIndex(access, view.current(), request, call)
-                .thenCompose(none -> splitUnindexed(request, call));
+        return requireNoObjection(request, call).thenCompose(none -> splitUnindexed(request, call));
     }
 
     private CompletionStage<SplitTableResponse> splitUnindexed(SplitTableRequest request, Call call) {
@@ -187,5 +186,19 @@ record TableService(
         return topology.getPartitionsList().stream()
                 .filter(partition -> partition.getTable().equals(table))
                 .toList();
+    }
+
+    /** This only gives the operator an error at once. If the check misses an objection, the orchestrator holds the split back. */
+    private CompletionStage<Void> requireNoObjection(SplitTableRequest request, Call call) {
+        var topology = view.current();
+        var partitions = topology.partitionsOf(request.getName());
+        if (partitions.size() != 1 || request.getCancel() || request.getPartitions() < 2) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return splitVeto
+                .objection(partitions.get(0).id(), topology, call.deadlineNanos() - call.remainingNanos() / 2)
+                .thenAccept(objection -> objection.ifPresent(why -> {
+                    throw ApiException.of(ErrorReason.BAD_PARTITIONS, why);
+                }));
     }
 }

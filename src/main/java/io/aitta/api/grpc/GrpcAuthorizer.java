@@ -6,9 +6,9 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.ClientConnection;
+import io.aitta.api.CommandService;
 import io.aitta.api.PermissionStage;
 import io.aitta.api.RequestContext;
-import io.aitta.api.keys.RedisCalls;
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExecuteRequest;
@@ -34,8 +34,10 @@ final class GrpcAuthorizer {
     private final Authorizer access;
     private final AuditLog audit;
     private final Quotas quotas;
+    private final CommandService commands;
 
-    GrpcAuthorizer(PortSecurity protection) {
+    GrpcAuthorizer(PortSecurity protection, CommandService commands) {
+        this.commands = commands;
         this.access = protection.access();
         this.audit = protection.audit();
         this.quotas = protection.quotas();
@@ -101,9 +103,9 @@ final class GrpcAuthorizer {
     }
 
     /** The number of keys, compares and operations in a request; 1 if it has none. */
-    private static int keys(Message request) {
+    private int keys(Message request) {
         if (request instanceof ExecuteRequest command) {
-            return Math.max(1, RedisCalls.keyCount(command));
+            return Math.max(1, commands.keyCount(command));
         }
         int keys = 0;
         for (FieldDescriptor field : request.getDescriptorForType().getFields()) {
@@ -185,7 +187,7 @@ final class GrpcAuthorizer {
                 return;
             }
             try {
-                needed.require(caller, request);
+                needed.require(caller, request, commands);
             } catch (AccessDenied denied) {
                 throw rejected(caller.name(), from, needed.name(), denied);
             }

@@ -8,14 +8,15 @@ import com.google.protobuf.Message;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.CommandService;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
-import io.aitta.api.pubsub.Publisher;
-import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.api.watch.BackupService;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.GrpcSettings;
+import io.aitta.kv.CommandTable;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.metrics.Metrics;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
@@ -101,8 +102,9 @@ public final class GrpcServer {
     public record Services(
             PartitionAccess partitions,
             ChangeAccess changes,
-            Publisher publisher,
-            ScriptRegistry scripts,
+            CommandTable commandTable,
+            CommandService commands,
+            CollectionCodec collections,
             Routing routing,
             Function<Call, Admin> admin,
             Function<Call, Loads> loads,
@@ -125,17 +127,17 @@ public final class GrpcServer {
             PortSecurity protection,
             Services services) {
         var settings = live.get();
-        var authorizer = new GrpcAuthorizer(protection);
+        var authorizer = new GrpcAuthorizer(protection, services.commands());
         var streams = KillSwitches.shared("grpc-streams");
-        var recorder = new RequestRecorder(services.metrics());
+        var recorder = new RequestRecorder(services.metrics(), services.commandTable());
         services.metrics()
                 .requests()
                 .setKnownTables(name -> services.routing().now().hasTable(name));
         var kv = KvService.factory(
                 services.partitions(),
                 services.changes(),
-                services.publisher(),
-                services.scripts(),
+                services.commands(),
+                services.collections(),
                 services.routing(),
                 admission.limits());
         var rpcs = bind(services, kv, recorder);
@@ -159,8 +161,8 @@ public final class GrpcServer {
     }
 
     private static List<Rpc> bind(Services services, Function<Call, KvService> kv, RequestRecorder recorder) {
-        Function<Call, Backup> backup =
-                call -> new BackupService(services.partitions(), services.scripts(), services.routing(), call);
+        Function<Call, Backup> backup = call -> new BackupService(
+                services.partitions(), services.commands(), services.collections(), services.routing(), call);
         var health = new HealthService(
                 services.ready(),
                 SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()));

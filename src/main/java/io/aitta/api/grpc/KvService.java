@@ -3,19 +3,18 @@ package io.aitta.api.grpc;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.keys.BatchService;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.Reads;
-import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
-import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
-import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.api.watch.WatchService;
 import io.aitta.config.LimitSettings;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.AppendRequest;
@@ -68,6 +67,7 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
+import io.aitta.security.Role;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -87,7 +87,7 @@ record KvService(
         Reads reads,
         WriteService writes,
         BatchService batches,
-        RedisCalls redis,
+        CommandService commands,
         ScanService scans,
         RangeService ranges,
         WatchService watches,
@@ -97,21 +97,20 @@ record KvService(
     static Function<Call, KvService> factory(
             PartitionAccess partitions,
             ChangeAccess changes,
-            Publisher publisher,
-            ScriptRegistry scripts,
+            CommandService commands,
+            CollectionCodec collections,
             Routing routing,
             LimitSettings limits) {
         var validator = new RequestValidator(limits);
         var clock = new ExpiryClock(partitions);
         var reads = new Reads(routing, validator, clock);
         var writes = new WriteService(partitions, routing, validator);
-        var batches = new BatchService(partitions, routing, validator, clock);
-        var redis = new RedisCalls(partitions, routing, validator, publisher, scripts);
-        var scans = new ScanService(partitions, routing, limits);
+        var batches = new BatchService(partitions, routing, validator, clock, commands);
+        var scans = new ScanService(partitions, routing, limits, collections);
         var ranges = new RangeService(partitions, routing, validator);
-        var watches = new WatchService(changes, routing, validator);
-        return call ->
-                new KvService(partitions, routing, reads, writes, batches, redis, scans, ranges, watches, clock, call);
+        var watches = new WatchService(changes, routing, validator, collections);
+        return call -> new KvService(
+                partitions, routing, reads, writes, batches, commands, scans, ranges, watches, clock, call);
     }
 
     /** Runs a request that waits out the switch of a load. */
@@ -241,8 +240,10 @@ record KvService(
 
     @Override
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request) {
-        Supplier<CompletionStage<ExecuteResponse>> attempt = () -> redis.execute(request, call);
-        return RedisCalls.mayWrite(request) ? write(request.getTable(), attempt) : read(request.getTable(), attempt);
+        Supplier<CompletionStage<ExecuteResponse>> attempt = () -> commands.execute(request, call);
+        return commands.roleFor(request) != Role.READ_ONLY
+                ? write(request.getTable(), attempt)
+                : read(request.getTable(), attempt);
     }
 
     @Override

@@ -4,8 +4,8 @@ import com.google.api.AnnotationsProto;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
+import io.aitta.api.CommandService;
 import io.aitta.api.ProtoOptions;
-import io.aitta.api.keys.RedisCalls;
 import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.OptionsProto;
@@ -57,7 +57,7 @@ final class RpcPermission {
     }
 
     /** @throws io.aitta.security.AccessDenied if {@code caller} lacks the permission for this request */
-    void require(Principal caller, Message request) {
+    void require(Principal caller, Message request, CommandService commands) {
         if (isOpen) {
             return;
         }
@@ -68,14 +68,12 @@ final class RpcPermission {
             caller.requireDescribe(tableOf(request));
         } else if (table == null) {
             caller.requireEverywhere(needed());
-        } else if (request instanceof ExecuteRequest command && RedisCalls.administers(command)) {
-            caller.require(Role.ADMIN, tableOf(request));
-        } else if (request instanceof ExecuteRequest command && RedisCalls.mayWrite(command)) {
-            caller.require(Role.READ_WRITE, tableOf(request));
+        } else if (request instanceof ExecuteRequest command) {
+            caller.require(commands.roleFor(command), tableOf(request));
         } else {
             caller.require(needed(), tableOf(request));
         }
-        if (request instanceof ExecuteRequest command && RedisCalls.isScript(command)) {
+        if (request instanceof ExecuteRequest command && commands.isScript(command)) {
             caller.requireScripts();
         }
     }

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -49,7 +50,11 @@ import java.util.stream.IntStream;
  * has no effect. After that, each key has its own outcome.
  */
 public record BatchService(
-        PartitionAccess partitions, Routing routing, RequestValidator checks, ExpiryClock expiryClock) {
+        PartitionAccess partitions,
+        Routing routing,
+        RequestValidator checks,
+        ExpiryClock expiryClock,
+        CommandService commands) {
 
     public CompletionStage<MultiGetResponse> multiGet(MultiGetRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
@@ -108,7 +113,8 @@ public record BatchService(
         if (!entry.hasCollection()) {
             return Operations.set(entry.getKey(), entry.getValue(), timeToLive, stamp);
         }
-        var command = CollectionEntries.operation(entry, index, timeToLive, table.redisSettings(checks.limits()));
+        var command =
+                CollectionEntries.operation(commands, entry, index, timeToLive, table.redisSettings(checks.limits()));
         return checks.requireFits(Operations.encode(command, stamp));
     }
 

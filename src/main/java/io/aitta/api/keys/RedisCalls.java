@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.KeySlots;
+import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -16,13 +16,14 @@ import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.OutsideText;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
-import io.aitta.kv.DividedRead;
+import io.aitta.kv.DividedCommands;
 import io.aitta.kv.Operations;
-import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.types.Element;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -34,11 +35,18 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PackedElements;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExecuteResponse;
+import io.aitta.proto.v1.KeyValue;
+import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ResponseHeader;
+import io.aitta.proto.v1.StoreScriptRequest;
+import io.aitta.proto.v1.StoreScriptResponse;
+import io.aitta.security.Role;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -56,33 +64,40 @@ public record RedisCalls(
         Routing routing,
         RequestValidator checks,
         Publisher publisher,
-        ScriptRegistry scripts) {
+        ScriptRegistry scripts)
+        implements CommandService {
     /** The maximum length of an error message, which may quote an argument and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
     /** The one command on search indexes that is no data command. A restore and an import wait for a build with it. */
     private static final String INDEX_INFO = "ft.info";
 
-    /** Whether a request needs the permission to write. */
-    public static boolean mayWrite(ExecuteRequest request) {
+    private static final DataCommand RESTORE_PART =
+            DataCommands.find("restorepart").orElseThrow();
+
+    @Override
+    public Role roleFor(ExecuteRequest request) {
+        if (find(request)
+                .filter(command -> command.access() == DataCommand.Access.ADMIN)
+                .isPresent()) {
+            return Role.ADMIN;
+        }
+        return mayWrite(request) ? Role.READ_WRITE : Role.READ_ONLY;
+    }
+
+    private static boolean mayWrite(ExecuteRequest request) {
         return find(request)
                 .map(command -> !command.isRead() && !command.name().equals("evalsha_ro"))
                 .orElseGet(() -> !isIndexInfo(request));
     }
 
-    /** Whether a request needs the role admin for its table. */
-    public static boolean administers(ExecuteRequest request) {
-        return find(request)
-                .filter(command -> command.access() == DataCommand.Access.ADMIN)
-                .isPresent();
-    }
-
-    public static boolean isScript(ExecuteRequest request) {
+    @Override
+    public boolean isScript(ExecuteRequest request) {
         return ScriptRegistry.isEval(name(request));
     }
 
-    /** The number of keys, for quotas. */
-    public static int keyCount(ExecuteRequest request) {
+    @Override
+    public int keyCount(ExecuteRequest request) {
         return find(request)
                 .map(command ->
                         command.keyPositions(command.with(arguments(request))).size())
@@ -111,7 +126,7 @@ public record RedisCalls(
         return request.getArgumentsList().subList(1, request.getArgumentsCount());
     }
 
-    /** @throws ApiException if the request is invalid */
+    @Override
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request, Call call) {
         if (isIndexInfo(request)) {
             return indexInfo(request, call);
@@ -125,6 +140,49 @@ public record RedisCalls(
                 .exceptionally(failure -> {
                     throw failure.getCause() instanceof RedisException error
                             ? rejected(error)
+                            : ApiException.of(failure);
+                });
+    }
+
+    @Override
+    public RedisCommand commandToStore(KeyValue entry, long timeToLiveMillis, TableSettings table) {
+        var collection = entry.getCollection();
+        var arguments = new ArrayList<>(
+                Element.of(entry.getKey(), timeToLiveMillis, ValueTypes.name(collection.getType()), 0, "REPLACE")
+                        .items());
+        for (var element : collection.getElementsList()) {
+            arguments.add(ByteString.copyFromUtf8(Integer.toString(element.getItemsCount())));
+            arguments.addAll(element.getItemsList());
+        }
+        var command = RESTORE_PART.with(arguments);
+        try {
+            // The validity of the arguments does not depend on the current time, so pass 0 for it.
+            RESTORE_PART.check(command, table, 0);
+        } catch (RedisException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+        return command;
+    }
+
+    @Override
+    public CompletionStage<ListScriptsResponse> listScripts(String cursor) {
+        return scripts.list(cursor);
+    }
+
+    @Override
+    public CompletionStage<StoreScriptResponse> storeScript(StoreScriptRequest request) {
+        if (!request.hasScript()) {
+            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "script", "there is no script");
+        }
+        return CompletableFuture.completedFuture(request.getScript())
+                .thenCompose(scripts::restore)
+                .thenApply(sha -> StoreScriptResponse.newBuilder().setSha(sha).build())
+                .exceptionally(failure -> {
+                    throw failure.getCause() instanceof RedisException error
+                            ? ApiException.inField(
+                                    error.reason(),
+                                    "script",
+                                    Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."))
                             : ApiException.of(failure);
                 });
     }
@@ -185,7 +243,7 @@ public record RedisCalls(
         byte[] operation = checks.requireFits(Operations.encode(message, message.getIsRepeatable() ? null : stamp));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
-        var slots = KeySlots.of(keys, List.of(invocation));
+        var slots = DataCommands.slotsOf(keys, List.of(invocation));
         var target = new Target(routing, table, slots, header.getEpoch());
         call.context().setKey(target.partition(), null);
         call.context().setSlots(slots);
@@ -195,7 +253,7 @@ public record RedisCalls(
         }
         Supplier<CompletionStage<ExecuteResponse>> asWrite =
                 () -> write(target, target.write(operation).withScriptsOf(redis), call);
-        if (target.partition().isCoordinator() || !ReadAttempts.isPossible(redis) || !ReadAttempts.mayBeStale(redis)) {
+        if (target.partition().isCoordinator() || !DataCommands.mayBeRead(redis) || !DataCommands.mayBeStale(redis)) {
             return asWrite.get();
         }
         return new PartitionRequest.Attempt<>(
@@ -238,7 +296,7 @@ public record RedisCalls(
                 },
                 at -> new PartitionRequest.SpanningRead<>(
                                 at,
-                                slots -> DividedRead.of(get, slots),
+                                slots -> DividedCommands.of(get, slots),
                                 Operation.newBuilder()
                                         .setRedis(redis)
                                         .setPacksReply(true)

@@ -6,8 +6,6 @@ import java.util.concurrent.CompletableFuture;
 /** Sends the messages of committed writes to the Redis subscribers of all nodes. */
 @FunctionalInterface
 public interface Publisher {
-    /** A publisher that waits for nothing, for callers that only read. */
-    Publisher NONE = (partition, publishedIn) -> CompletableFuture.completedFuture(null);
 
     /**
      * Completes when all connected nodes have the messages that a write has published, or after a timeout of a few

@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.api.KeySlots;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
+import io.aitta.kv.KeySlots;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.redis.Keys;
@@ -88,7 +88,7 @@ public final class CommandPlanner {
     public List<Fragment> fragments() {
         var keys = Lists.transform(command.keyPositions(whole), whole::getArguments);
         boolean isDivisible = command.split() != DataCommand.Split.NEVER;
-        var slots = KeySlots.of(keys, List.of(whole));
+        var slots = DataCommands.slotsOf(keys, List.of(whole));
         if (isDivisible && readsReplicasOfSeveralPartitions(slots)) {
             return byKey();
         }

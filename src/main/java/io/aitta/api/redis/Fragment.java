@@ -13,6 +13,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
+import io.aitta.kv.DividedCommands;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
 import io.aitta.kv.ReadAttempts;
@@ -190,7 +191,7 @@ public final class Fragment {
     /** This read in parts of one partition each; null if it cannot be divided. */
     @Nullable
     DividedRead divided() {
-        return DividedRead.of(requireNonNull(read), table.slots());
+        return DividedCommands.of(requireNonNull(read), table.slots());
     }
 
     /** See {@link Verdict.Answered#unlogged}. */

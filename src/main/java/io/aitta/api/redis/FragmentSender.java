@@ -9,6 +9,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.Backoff;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.WatermarkReader;
@@ -62,7 +63,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
     boolean choosesAttempt(Fragment fragment) {
         return fragment.mayWrite()
                 && !fragment.isForCoordinator()
-                && ReadAttempts.isPossible(fragment.request)
+                && DataCommands.mayBeRead(fragment.request)
                 && !writingScripts.skipsAttempt(fragment.request);
     }
 
@@ -109,7 +110,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
      */
     private CompletableFuture<Void> attempt(List<Fragment> group, ReadLevel ofClient, long deadlineNanos, int retries) {
         boolean isStrong = ofClient.equals(ReadLevel.STRONG)
-                || !Iterables.all(group, fragment -> ReadAttempts.mayBeStale(fragment.request));
+                || !Iterables.all(group, fragment -> DataCommands.mayBeStale(fragment.request));
         var gets = new ArrayList<GetOperation>(group.size());
         group.forEach(fragment -> gets.add(ReadAttempts.of(fragment.operation(), isStrong)));
         long attemptDeadline = deadlineNanos - (deadlineNanos - System.nanoTime()) / 4;

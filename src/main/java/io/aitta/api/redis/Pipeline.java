@@ -16,7 +16,7 @@ import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.ReadAttempts;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;
@@ -239,7 +239,7 @@ final class Pipeline {
             }
             fragment.joinsOtherPartitions = fragment.isRead() && client.levelOfKeyReads() == ReadLevel.STRONG;
             fragment.isAttempt = services.fragments().choosesAttempt(fragment);
-            if (fragment.mayWrite() && !ReadAttempts.mayBeStale(fragment.request)) {
+            if (fragment.mayWrite() && !DataCommands.mayBeStale(fragment.request)) {
                 client.beginWrite();
             }
             window.readsStarted(fragment.mayWrite() ? 0 : 1);

@@ -1,7 +1,6 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.KeySlots;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.Client.Watched;
 import io.aitta.api.redis.resp.Errors;
@@ -323,7 +322,7 @@ public final class TransactionCommands {
 
         /** A transaction of one partition is planned as a write. If it only reads, it is first sent as a read attempt. */
         private Fragment fragment(TableRoutes routes, RedisRequest request) {
-            var slots = KeySlots.of(keys, request.getCommandsList());
+            var slots = DataCommands.slotsOf(keys, request.getCommandsList());
             boolean isRead = routes.idOf(slots).isCoordinator() && DataCommands.onlyReads(request);
             return new Fragment(
                     routes,

@@ -7,8 +7,9 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.Command.Permission;
-import io.aitta.kv.DividedRead;
-import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.Blocking;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.DividedCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
@@ -136,7 +137,7 @@ public final class Waiter implements Plan {
                 .partitions()
                 .await(
                         fragment.write(routes, false),
-                        () -> DividedRead.ofPrecheck(fragment.request, routes.slots()),
+                        () -> DividedCommands.ofPrecheck(fragment.request, routes.slots()),
                         services.deadline(),
                         reply -> {
                             fragment.onWriteReply(reply);
@@ -233,7 +234,7 @@ public final class Waiter implements Plan {
             context.setSlots(fragment.slots);
             context.setCommands(fragment.request);
             context.setOutcome(fragment.outcome);
-            if (!fragment.isForCoordinator() || !context.isReadByWatermark()) {
+            if (!fragment.isForCoordinator() || !context.isReadByWatermark(DataCommands.TABLE)) {
                 context.setResponder(fragment.partition);
             }
         }

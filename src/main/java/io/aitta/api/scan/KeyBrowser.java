@@ -3,15 +3,8 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.Routing;
-import io.aitta.api.keys.RedisCalls;
-import io.aitta.api.keys.RequestValidator;
-import io.aitta.api.pubsub.Publisher;
-import io.aitta.api.scripts.ScriptRegistry;
-import io.aitta.config.LimitSettings;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
-import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.BrowseElementsRequest;
 import io.aitta.proto.v1.BrowseElementsResponse;
 import io.aitta.proto.v1.BrowseKeysRequest;
@@ -41,10 +34,9 @@ public final class KeyBrowser {
     private final ScanService scans;
     private final ElementBrowser elements;
 
-    public KeyBrowser(PartitionAccess partitions, ScriptRegistry scripts, Routing routing, LimitSettings limits) {
-        this.elements = new ElementBrowser(
-                new RedisCalls(partitions, routing, new RequestValidator(limits), Publisher.NONE, scripts));
-        this.scans = new ScanService(partitions, routing, limits);
+    public KeyBrowser(ScanService scans, ElementBrowser elements) {
+        this.scans = scans;
+        this.elements = elements;
     }
 
     /** @throws ApiException if the request is invalid */
@@ -102,9 +94,9 @@ public final class KeyBrowser {
         for (ScanEntry entry : page.getEntriesList()) {
             var key = keys.addKeysBuilder().mergeFrom(shown(entry));
             if (key.getFields() > 0) {
-                read = read.thenCompose(previous -> elements.page(
-                                table, entry.getKey(), entry.getType(), ByteString.EMPTY, MAX_ELEMENTS, call))
-                        .thenAccept(first -> first.elements().forEach(element -> key.addElements(shown(element))));
+                read = read.thenCompose(
+                                previous -> elements.first(table, entry.getKey(), entry.getType(), MAX_ELEMENTS, call))
+                        .thenAccept(first -> first.forEach(element -> key.addElements(shown(element))));
             }
         }
         return read.thenApply(all -> keys.build());

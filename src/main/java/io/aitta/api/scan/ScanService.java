@@ -11,7 +11,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.config.LimitSettings;
-import io.aitta.kv.codec.ElementCodec;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
@@ -31,7 +31,8 @@ import org.apache.pekko.stream.javadsl.Source;
  * Serves scans, page by page or as a stream of pages. The next page of a stream is read when the client has taken the
  * last one. This node holds at most one page for each scan; the snapshots are kept by the replicas that serve it.
  */
-public record ScanService(PartitionAccess partitions, Routing routing, LimitSettings limits) {
+public record ScanService(
+        PartitionAccess partitions, Routing routing, LimitSettings limits, CollectionCodec collections) {
     /** The approximate size of a page, which a scan holds in memory. It may exceed this by one row. */
     private static final int PAGE_BYTES = 512 << 10;
     /**
@@ -158,7 +159,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                                             row.value().bytes()))
                     .setType(row.value().type())
                     .setVersion(row.value().version())
-                    .setFields(ElementCodec.length(row.value()));
+                    .setFields(collections.length(row.value()));
             expiryClock.remainingMillis(row.value().expiresAtMillis()).ifPresent(entry::setRemainingMillis);
             return entry.build();
         }

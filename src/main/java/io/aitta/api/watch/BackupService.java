@@ -1,13 +1,12 @@
 package io.aitta.api.watch;
 
-import com.google.common.base.Ascii;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.CommandService;
 import io.aitta.api.PageSource;
 import io.aitta.api.Routing;
-import io.aitta.api.scripts.ScriptRegistry;
-import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupRecord;
@@ -17,7 +16,6 @@ import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoreScriptResponse;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -27,11 +25,9 @@ import org.apache.pekko.stream.javadsl.Source;
  * response is a stream of records. The next record is read when the client has consumed the previous one, so only one
  * is in memory. Also lists and stores scripts. Methods throw {@link ApiException}.
  */
-public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, Routing routing, Call call)
+public record BackupService(
+        PartitionAccess partitions, CommandService commands, CollectionCodec collections, Routing routing, Call call)
         implements Backup {
-    /** The maximum length of an error message. Compiler errors quote the script, and must fit into an HTTP header. */
-    private static final int MAX_ERROR_LENGTH = 200;
-
     /** The deadline applies to each record. The client decides how long the whole stream may take. */
     @Override
     public Source<BackupRecord, NotUsed> readPartition(ReadPartitionRequest request) {
@@ -49,7 +45,8 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         checkCursor(request);
         checkKey(request);
         return PageSource.of(
-                () -> new PartitionReader(partitions, id, request, call.clientVersion(), call.remainingNanos()),
+                () -> new PartitionReader(
+                        partitions, collections, id, request, call.clientVersion(), call.remainingNanos()),
                 PartitionReader::next,
                 PartitionReader::close,
                 call.memory());
@@ -76,24 +73,12 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
 
     @Override
     public CompletionStage<ListScriptsResponse> listScripts(ListScriptsRequest request) {
-        return scripts.list(request.getCursor());
+        return commands.listScripts(request.getCursor());
     }
 
     @Override
     public CompletionStage<StoreScriptResponse> storeScript(StoreScriptRequest request) {
-        if (!request.hasScript()) {
-            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "script", "there is no script");
-        }
-        return CompletableFuture.completedFuture(request.getScript())
-                .thenCompose(scripts::restore)
-                .thenApply(sha -> StoreScriptResponse.newBuilder().setSha(sha).build())
-                .exceptionally(failure -> {
-                    throw failure.getCause() instanceof RedisException error
-                            ? ApiException.inField(
-                                    error.reason(),
-                                    "script",
-                                    Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."))
-                            : ApiException.of(failure);
-                });
+
+        return commands.storeScript(request);
     }
 }

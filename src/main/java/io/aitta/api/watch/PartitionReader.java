@@ -12,6 +12,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.ListValue;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
@@ -74,6 +75,7 @@ final class PartitionReader {
 
     private final boolean isOfOneKey;
     private final WatchEvents.Form form;
+    private final CollectionCodec collections;
     private final long recordNanos;
     /** The stream ends early once its events have reached this size. */
     private final long maxBytes;
@@ -119,6 +121,7 @@ final class PartitionReader {
      */
     PartitionReader(
             PartitionAccess partitions,
+            CollectionCodec collections,
             PartitionId partition,
             ReadPartitionRequest request,
             int clientVersion,
@@ -133,6 +136,7 @@ final class PartitionReader {
         this.isOfOneKey = !key.isEmpty();
         this.ignoresTurns = !isOfOneKey && clientVersion < FIRST_VERSION_WITH_TURNS;
         this.ignoresListRuns = !Feature.LIST_RUNS.isEnabledAt(clientVersion);
+        this.collections = collections;
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -262,7 +266,7 @@ final class PartitionReader {
             throw clientIgnoresListRuns();
         }
         if (!entries.isEmpty()) {
-            for (var response : WatchEvents.responses(partition.partition(), entries, form)) {
+            for (var response : WatchEvents.responses(partition.partition(), entries, form, collections)) {
                 add(response.getEventsList());
             }
         }

@@ -1,8 +1,8 @@
 package io.aitta.api.watch;
 
-import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
@@ -32,11 +32,7 @@ final class WatchEvents {
     private WatchEvents() {}
 
     /** Converts the changes to one or more watch responses, which have no resume tokens yet. */
-    static List<WatchResponse> responses(int partition, List<Changed> entries) {
-        return responses(partition, entries, Form.ELEMENTS);
-    }
-
-    static List<WatchResponse> responses(int partition, List<Changed> entries, Form form) {
+    static List<WatchResponse> responses(int partition, List<Changed> entries, Form form, CollectionCodec collections) {
         var responses = new ArrayList<WatchResponse>();
         var response = WatchResponse.newBuilder();
         long bytes = 0;
@@ -54,7 +50,7 @@ final class WatchEvents {
                     response.clear();
                     bytes = 0;
                 }
-                var event = event(partition, entry.index(), entry.changes(), change, form);
+                var event = event(partition, entry.index(), entry.changes(), change, form, collections);
                 boolean hasTurn = form != Form.ELEMENTS && inTurn >= 0 && inTurn < writes.getChanges();
                 response.addEvents(
                         hasTurn ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
@@ -73,7 +69,8 @@ final class WatchEvents {
                 .build();
     }
 
-    private static Event event(int partition, long index, StoredChanges entry, Change change, Form form) {
+    private static Event event(
+            int partition, long index, StoredChanges entry, Change change, Form form, CollectionCodec collections) {
         var event = Event.newBuilder()
                 .setKind(kind(change.getKind()))
                 .setKey(change.getKey())
@@ -108,7 +105,7 @@ final class WatchEvents {
         }
         event.clearValue();
         if (change.getType() != ValueType.VALUE_TYPE_STRING) {
-            return event.addAllFields(ElementCodec.changedElements(change)).build();
+            return event.addAllFields(collections.changedElements(change)).build();
         }
         for (var chunk : change.getFieldsList()) {
             event.addPatchesBuilder()

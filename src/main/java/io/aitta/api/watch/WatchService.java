@@ -8,6 +8,7 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
@@ -19,7 +20,8 @@ import org.apache.pekko.stream.javadsl.Source;
  * Checks the requests for watches, and finds the slots that can have matching changes. Throws
  * {@link ApiException}.
  */
-public record WatchService(ChangeAccess changes, Routing routing, RequestValidator checks) {
+public record WatchService(
+        ChangeAccess changes, Routing routing, RequestValidator checks, CollectionCodec collections) {
     /**
      * The target of a watch.
      *
@@ -42,6 +44,6 @@ public record WatchService(ChangeAccess changes, Routing routing, RequestValidat
                 ? Optional.<WatchToken>empty()
                 : Optional.of(WatchToken.decode(request.getToken(), table).only(slots));
         return Source.fromGraph(
-                new WatchStage(new Watched(table, slots, span, token), changes, routing, call.memory()));
+                new WatchStage(new Watched(table, slots, span, token), changes, routing, collections, call.memory()));
     }
 }

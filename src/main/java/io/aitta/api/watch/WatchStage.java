@@ -8,6 +8,7 @@ import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.Routing;
 import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.Invariant;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
@@ -59,14 +60,17 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
     private final Watched watched;
     private final ChangeAccess changes;
     private final Routing routing;
+    private final CollectionCodec collections;
     private final Reservation memory;
 
     /** @param memory is charged for the changes that are buffered here; the caller closes it */
-    WatchStage(Watched watched, ChangeAccess changes, Routing routing, Reservation memory) {
+    WatchStage(
+            Watched watched, ChangeAccess changes, Routing routing, CollectionCodec collections, Reservation memory) {
         this.memory = memory;
         this.watched = watched;
         this.changes = changes;
         this.routing = routing;
+        this.collections = collections;
     }
 
     @Override
@@ -322,7 +326,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 watches.remove(watch);
                 memory.add(-PARTITION_BYTES);
             }
-            parts.addAll(WatchEvents.responses(watch.position.partition(), entries));
+            parts.addAll(
+                    WatchEvents.responses(watch.position.partition(), entries, WatchEvents.Form.ELEMENTS, collections));
             partsBytes = unsent.bytes();
             readyBytes -= partsBytes;
             watch.unsent = null;

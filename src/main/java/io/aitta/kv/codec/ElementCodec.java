@@ -22,6 +22,7 @@ import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.stream.StreamValue;
 import io.aitta.kv.types.ArrayValue;
+import io.aitta.kv.types.CollectionCodec;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
@@ -47,6 +48,24 @@ import java.util.function.BiPredicate;
  * of one collection, in order.
  */
 public final class ElementCodec {
+    /** The data types as the store sees them. */
+    public static final CollectionCodec ALL_TYPES = new CollectionCodec() {
+        @Override
+        public long length(Value header) {
+            return ElementCodec.length(header);
+        }
+
+        @Override
+        public List<HashField> changedElements(Change change) {
+            return ElementCodec.changedElements(change);
+        }
+
+        @Override
+        public void load(Elements rows, ValueType type, List<Element> elements, KeyspaceEvent event) {
+            ElementCodec.load(rows, type, elements, event);
+        }
+    };
+
     /**
      * The list events whose written rows are all new items. Other events, such as {@code linsert}, also write existing
      * items to new rows, which watchers must not see as additions.

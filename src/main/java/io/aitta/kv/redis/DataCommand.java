@@ -3,6 +3,7 @@ package io.aitta.kv.redis;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
+import io.aitta.kv.Blocking;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;

@@ -2,6 +2,7 @@ package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
+import io.aitta.kv.Blocking;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.redis.DataCommand.Definition;
 import io.aitta.kv.redis.DataCommand.Split;

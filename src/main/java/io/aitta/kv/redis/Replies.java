@@ -5,6 +5,7 @@ import static com.google.protobuf.CodedOutputStream.computeEnumSize;
 import static com.google.protobuf.CodedOutputStream.computeUInt32Size;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.types.Scores;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
@@ -22,7 +23,7 @@ public final class Replies {
     public static final RedisReply NIL_ARRAY = of(Kind.NIL_ARRAY).build();
 
     /** The approximate heap size of a reply's element, in bytes, in addition to its content. */
-    public static final int ELEMENT_BYTES = 112;
+    public static final int ELEMENT_BYTES = SizeLimits.DECODED_ELEMENT;
 
     /** Most writes reply with a small count. */
     private static final List<RedisReply> SMALL_INTEGERS =

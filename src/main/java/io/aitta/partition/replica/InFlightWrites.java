@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
@@ -62,6 +63,7 @@ public final class InFlightWrites {
             @Nullable SlowExecution slowest) {}
 
     private final LongSupplier nanos;
+    private final CommandTable commands;
     private final ReplicaMetrics metrics;
     private final TreeMap<LogIndex, Batch> batches = new TreeMap<>();
     /** The writes that {@code RaftNode} is being asked to append to the log; empty most of the time. */
@@ -75,8 +77,9 @@ public final class InFlightWrites {
     private long begun;
 
     /** @param nanos the monotonic clock */
-    InFlightWrites(LongSupplier nanos, ReplicaMetrics metrics) {
+    InFlightWrites(LongSupplier nanos, CommandTable commands, ReplicaMetrics metrics) {
         this.nanos = nanos;
+        this.commands = commands;
         this.metrics = metrics;
     }
 
@@ -98,11 +101,12 @@ public final class InFlightWrites {
             // An earlier execution loses weight with its age, because fewer and fewer writes have waited for it.
             long toExceed = slowest == null ? 0 : slowest.nanos() - (proposedNanos - slowest.endedNanos());
             if (timed.nanos() >= Math.max(SLOW_EXECUTION_NANOS, toExceed)) {
-                var key = Operations.firstKeyOf(timed.operation()).orElse(ByteString.EMPTY);
+                var key = Operations.firstKeyOf(timed.operation(), commands).orElse(ByteString.EMPTY);
                 // A copy, because the key may be a view of a large operation.
                 var shown = ByteString.copyFrom(
                         key.substring(0, Math.min(key.size(), SHOWN_KEY_BYTES)).toByteArray());
-                slowest = new SlowExecution(Operations.nameOf(timed.operation()), shown, timed.nanos(), proposedNanos);
+                slowest = new SlowExecution(
+                        Operations.nameOf(timed.operation(), commands), shown, timed.nanos(), proposedNanos);
             }
         }
     }

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.binlog.ChangeLog;
@@ -54,6 +55,7 @@ public final class LocalReplica implements SnapshotSource {
     private final PartitionId id;
     private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
+    private final CommandTable commands;
     private final ReplicaProgress progress;
     private final ReadGate reads;
     private final ChangeLog changes;
@@ -62,7 +64,7 @@ public final class LocalReplica implements SnapshotSource {
     private final Supplier<ClusterFacts> cluster;
     private final Runnable onSnapshotSent;
     private final ReplicaGauges gauges = new ReplicaGauges();
-    private final WriteLoad load = new WriteLoad();
+    private final WriteLoad load;
     private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
     private final WriteLimit writeLimit = new WriteLimit();
     private final AppendCoalescer appends = new AppendCoalescer();
@@ -100,6 +102,7 @@ public final class LocalReplica implements SnapshotSource {
             PartitionId id,
             ActorRef<Replica.Command> actor,
             ReplicaStore store,
+            CommandTable commands,
             Generation generation,
             ReplicaProgress progress,
             ReadGate reads,
@@ -113,6 +116,8 @@ public final class LocalReplica implements SnapshotSource {
         this.id = id;
         this.actor = actor;
         this.store = store;
+        this.commands = commands;
+        this.load = new WriteLoad(commands);
         this.generation = generation;
         this.progress = progress;
         this.reads = reads;
@@ -128,6 +133,10 @@ public final class LocalReplica implements SnapshotSource {
     @Override
     public PartitionId id() {
         return id;
+    }
+
+    CommandTable commands() {
+        return commands;
     }
 
     public NodeId node() {
@@ -384,7 +393,7 @@ public final class LocalReplica implements SnapshotSource {
      * current apply state and time.
      */
     Trials trials() {
-        return new Trials(store.applyState(), announcesExpired(), nowMillis(), this::nowNanos);
+        return new Trials(commands, store.applyState(), announcesExpired(), nowMillis(), this::nowNanos);
     }
 
     /** Whether the table publishes the keyspace event {@code expired}. */

@@ -71,6 +71,7 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
         var timeLimit = new TimeLimit(limits.executionNanos(), local::nowNanos, watch);
         var coldWrites = new ColdWrites(local, resources.coldReads(), timeLimit);
         Function<Status, EvaluatorSettings> settings = status -> new EvaluatorSettings(
+                resources.commands(),
                 status.primary().orElseThrow().value(),
                 status.term().recoveryEpoch(),
                 local.id().equals(PartitionId.META),

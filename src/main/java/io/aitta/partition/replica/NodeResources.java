@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.binlog.LogCache;
@@ -30,6 +31,7 @@ import java.util.function.Supplier;
  * @param writeMemory the heap that all primaries share for evaluating large writes
  */
 public record NodeResources(
+        CommandTable commands,
         NodeClock clock,
         HeapBudget heap,
         ColdReads coldReads,
@@ -50,12 +52,18 @@ public record NodeResources(
         ElectionQueue elections,
         RoleLog roleLog,
         ReplicaCounters counters) {
-    public static NodeResources create(NodeClock clock, HeapBudget heap, ColdReads coldReads, Corruption corruption) {
-        return create(clock, heap, coldReads, corruption, new RoleLog());
+    public static NodeResources create(
+            CommandTable commands, NodeClock clock, HeapBudget heap, ColdReads coldReads, Corruption corruption) {
+        return create(commands, clock, heap, coldReads, corruption, new RoleLog());
     }
 
     public static NodeResources create(
-            NodeClock clock, HeapBudget heap, ColdReads coldReads, Corruption corruption, RoleLog roleLog) {
+            CommandTable commands,
+            NodeClock clock,
+            HeapBudget heap,
+            ColdReads coldReads,
+            Corruption corruption,
+            RoleLog roleLog) {
         long largeWriteBytes = heap.limitBytes(HeapShare.LARGE_WRITES);
         var writeMemory = new WorkMemory(largeWriteBytes);
         heap.measure(HeapShare.LARGE_WRITES, largeWriteBytes, writeMemory::usedBytes);
@@ -66,6 +74,7 @@ public record NodeResources(
         corruption.whenFound(cause -> corruptSince.complete(OptionalLong.of(clock.nanos())));
         var replicas = new LocalReplicas();
         return new NodeResources(
+                commands,
                 clock,
                 heap,
                 coldReads,

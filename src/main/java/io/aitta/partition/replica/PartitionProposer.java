@@ -195,7 +195,7 @@ class PartitionProposer implements Proposer {
     private boolean park(Replica.Write write, Evaluator current) {
         var poll = write.stamp() != null
                 ? null
-                : Operations.pollOf(write.operations().get(0)).orElse(null);
+                : Operations.pollOf(write.operations().get(0), local.commands()).orElse(null);
         if (poll != null) {
             current.poll(poll, local.nowMillis());
             polls.put(poll.getLane(), new Poll(new NodeId(poll.getNode()), write));

@@ -7,12 +7,12 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.AppliedRemovals;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.Queries;
 import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WatermarkCheck;
-import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
@@ -86,6 +86,7 @@ public final class ReadGate {
     private final NodeId self;
     private final PartitionId id;
     private final ReplicaStore store;
+    private final CommandTable commands;
     private final ReadLocks locks;
     private final ReplicaProgress progress;
     private final Supplier<OptionalLong> corruptSinceNanos;
@@ -95,13 +96,14 @@ public final class ReadGate {
     private final RequestWatch watch;
     private final LongAdder readsServed;
     private final StalenessTracker staleness = new StalenessTracker();
-    private final Semaphore commands = new Semaphore(MAX_CONCURRENT_COMMANDS);
+    private final Semaphore commandPermits = new Semaphore(MAX_CONCURRENT_COMMANDS);
 
     /** @param corruptSinceNanos when corrupt data was found on this node; empty if none was found */
     ReadGate(
             NodeId self,
             PartitionId id,
             ReplicaStore store,
+            CommandTable commands,
             ReplicaProgress progress,
             Generation generation,
             NodeClock clock,
@@ -113,7 +115,8 @@ public final class ReadGate {
         this.self = self;
         this.id = id;
         this.store = store;
-        this.locks = new ReadLocks(store);
+        this.commands = commands;
+        this.locks = new ReadLocks(store, commands);
         this.removals = new AppliedRemovals(removals, store.applyState().getRevision());
         this.progress = progress;
         this.corruptSinceNanos = corruptSinceNanos;
@@ -197,13 +200,13 @@ public final class ReadGate {
         if (Iterables.all(gets, Queries::needsOnlyValue)) {
             return read(gets, level);
         }
-        if (!commands.tryAcquire()) {
+        if (!commandPermits.tryAcquire()) {
             return Optional.empty();
         }
         try {
             return acceptsPart ? readFirst(gets, level) : read(gets, level);
         } finally {
-            commands.release();
+            commandPermits.release();
         }
     }
 
@@ -455,6 +458,11 @@ public final class ReadGate {
         long begun = clock.nanos();
         return new WatermarkCheck.Source() {
             @Override
+            public CommandTable commands() {
+                return commands;
+            }
+
+            @Override
             public ApplyStateRecord applied() {
                 return store.applyState();
             }
@@ -494,7 +502,7 @@ public final class ReadGate {
             var rejected = get.hasAttempt()
                     ? ReadAttempts.completed(Rejected.outcome(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED))
                     : GetOutcome.newBuilder()
-                            .setRedis(Replies.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED))
+                            .setRedis(commands.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED))
                             .build();
             return new Result(List.of(rejected), progress.newestIndex(), permission.isLease);
         }

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.KeyLocked;
@@ -26,12 +27,14 @@ final class ReadLocks {
             .build();
 
     private final ReplicaStore store;
+    private final CommandTable commands;
 
     /** The locks that a read has last found in the apply state. */
     private volatile LockedKeys cached = LockedKeys.NONE;
 
-    ReadLocks(ReplicaStore store) {
+    ReadLocks(ReplicaStore store, CommandTable commands) {
         this.store = store;
+        this.commands = commands;
     }
 
     /** The locks as of the applied index. The store has the write sets of all earlier locks. */
@@ -60,7 +63,7 @@ final class ReadLocks {
     List<GetOutcome> get(List<GetOperation> gets, ReadLevel level, long nowMillis, Runnable onSnapshot) {
         boolean isForCoordinator = !gets.isEmpty() && gets.get(0).hasRows();
         if (!isForCoordinator && !respectsLocks(level)) {
-            return store.get(gets, nowMillis, LockedKeys.NONE, onSnapshot);
+            return store.get(gets, commands, nowMillis, LockedKeys.NONE, onSnapshot);
         }
         boolean isAttempt = !gets.isEmpty() && gets.get(0).hasAttempt();
         while (true) {
@@ -72,6 +75,7 @@ final class ReadLocks {
             boolean[] hasChanged = {false};
             var outcomes = store.get(
                     gets,
+                    commands,
                     nowMillis == 0 ? 0 : isAttempt ? timeAfterLog(nowMillis) : timeAfterWriteSets(nowMillis),
                     isForCoordinator ? LockedKeys.NONE : before,
                     () -> {

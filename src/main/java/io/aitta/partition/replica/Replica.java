@@ -445,7 +445,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     // ---- starting and stopping the log -------------------------------------------------------------------------
 
     private void startLog() {
-        inFlight = new InFlightWrites(local::nowNanos, metrics);
+        inFlight = new InFlightWrites(local::nowNanos, local.commands(), metrics);
         requests.onLogStarted();
         endedTransferNanos = 0;
         var log = getContext()

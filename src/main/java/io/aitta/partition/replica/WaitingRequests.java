@@ -148,8 +148,9 @@ final class WaitingRequests {
         if (!id.equals(PartitionId.META)) {
             flow.disks()
                     .growthRejection(status.membership())
-                    .ifPresent(why ->
-                            writes.removeMatching(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
+                    .ifPresent(why -> writes.removeMatching(
+                            operation -> Operations.adds(operation, local.commands()),
+                            write -> write.reject(ErrorReason.DISK_FULL, why)));
         }
     }
 

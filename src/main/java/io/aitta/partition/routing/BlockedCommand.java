@@ -84,7 +84,8 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
         this.command = command;
         this.deadlineNanos = deadlineNanos;
         this.observer = observer;
-        inPartition = new QueuedWait(command, deadlineNanos, response -> onReplyOfPartition(response.reply()));
+        inPartition = new QueuedWait(
+                table.node.commands, command, deadlineNanos, response -> onReplyOfPartition(response.reply()));
     }
 
     void start() {
@@ -104,7 +105,7 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     }
 
     private void beginSpanning() {
-        standIns = StandIns.of(command.operation(), table.node.newId());
+        standIns = StandIns.of(command.operation(), table.node.newId(), table.node.commands);
         var wait = new SpanningWait(this, standIns.size(), inPartition.since != 0);
         spanning = wait;
         hasBegun = wait.hasBlocked();
@@ -214,6 +215,7 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     public void register(int position) {
         var standIn = standIns.get(position);
         var waiter = new QueuedWait(
+                table.node.commands,
                 toKey(standIn.key(), standIn.operation()),
                 table.node.clock.nanos() + STAND_IN_NANOS,
                 response -> change(() -> spanning().onStandIn(position, ofStandIn(response.reply()))));
@@ -237,17 +239,19 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     @Override
     public void reportUsed(int position) {
         var standIn = standIns.get(position);
-        var call = QueuedWrite.Call.ofLane(response -> {});
+        var call = QueuedWrite.Call.ofLane(table.node.commands, response -> {});
         table.add(new QueuedWrite(
                 call, 0, toKey(standIn.key(), standIn.used()), table.node.clock.nanos() + STAND_IN_NANOS));
     }
 
     @Override
     public void putBack(WriteReply.Done result) {
-        Operations.putBack(command.operation(), result.decode()).ifPresent(operation -> {
-            var key = Operations.firstKeyOf(operation).orElseThrow();
-            table.add(new QueuedPutBack(toKey(key, operation), operation));
-        });
+        Operations.putBack(command.operation(), result.decode(), table.node.commands)
+                .ifPresent(operation -> {
+                    var key = Operations.firstKeyOf(operation, table.node.commands)
+                            .orElseThrow();
+                    table.add(new QueuedPutBack(toKey(key, operation), operation, table.node.commands));
+                });
     }
 
     @Override
@@ -260,6 +264,6 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     }
 
     private QueuedWrite.Call callOf(Consumer<WriteReply> event) {
-        return QueuedWrite.Call.ofLane(response -> change(() -> event.accept(response.reply())));
+        return QueuedWrite.Call.ofLane(table.node.commands, response -> change(() -> event.accept(response.reply())));
     }
 }

@@ -172,12 +172,14 @@ final class LaneWaiters {
     private void acknowledge(long below, long nowNanos) {
         isAcknowledging = true;
         byte[] cancel = Operation.newBuilder().setCancel(identity()).build().toByteArray();
-        var call = QueuedWrite.Call.ofLane(response -> table.change(lane, () -> {
-            isAcknowledging = false;
-            if (response.reply() instanceof WriteReply.Done) {
-                acknowledgedBelow = Math.max(acknowledgedBelow, below);
-            }
-        }));
+        var call = QueuedWrite.Call.ofLane(
+                table.node.commands,
+                response -> table.change(lane, () -> {
+                    isAcknowledging = false;
+                    if (response.reply() instanceof WriteReply.Done) {
+                        acknowledgedBelow = Math.max(acknowledgedBelow, below);
+                    }
+                }));
         lane.add(new QueuedWrite(call, 0, Write.toPartition(lane.partition, cancel), nowNanos + POLL_NANOS));
     }
 

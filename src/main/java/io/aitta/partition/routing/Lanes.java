@@ -6,6 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
 import io.aitta.common.round.Round;
+import io.aitta.kv.CommandTable;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
@@ -70,6 +71,7 @@ final class Lanes {
     }
 
     final NodeId self;
+    final CommandTable commands;
     final NodeClock clock;
     final Placements placements;
     final Sender sender;
@@ -91,6 +93,7 @@ final class Lanes {
 
     Lanes(
             NodeId self,
+            CommandTable commands,
             NodeClock clock,
             Placements placements,
             Sender sender,
@@ -99,6 +102,7 @@ final class Lanes {
             Runnable sweepSoon,
             Consumer<RuntimeException> onBug) {
         this.self = self;
+        this.commands = commands;
         this.clock = clock;
         this.placements = placements;
         this.sender = sender;
@@ -117,7 +121,7 @@ final class Lanes {
             Consumer<Response> observer) {
         if (!writes.isEmpty()) {
             boolean isFast = acknowledgement == Acknowledgement.FAST;
-            var call = new QueuedWrite.Call(isFast, policy, deadlineNanos - clock.nanos(), observer);
+            var call = new QueuedWrite.Call(commands, isFast, policy, deadlineNanos - clock.nanos(), observer);
             var table = tableOf(writes.get(0));
             var queued = new ArrayList<QueuedWrite>(writes.size());
             for (int i = 0; i < writes.size(); i++) {

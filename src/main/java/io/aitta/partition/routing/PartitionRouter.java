@@ -4,6 +4,7 @@ import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.RowReader;
@@ -75,6 +76,7 @@ public final class PartitionRouter implements PartitionAccess {
      */
     public PartitionRouter(
             NodeId self,
+            CommandTable commands,
             LocalReplicas replicas,
             NodeClock clock,
             StallDetector stalls,
@@ -96,6 +98,7 @@ public final class PartitionRouter implements PartitionAccess {
         sender = new RequestSender(self, replicas, clock, chooser, refs, threads, this::onLoaded);
         lanes = new Lanes(
                 self,
+                commands,
                 clock,
                 placements,
                 (attempt, then) -> sender.sendWrite(attempt, attempt.stamp() != null && !attempt.fast(), then),

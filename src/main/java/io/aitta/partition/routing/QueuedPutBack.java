@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import io.aitta.kv.CommandTable;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -16,8 +17,12 @@ final class QueuedPutBack extends QueuedWrite {
     private static final Logger LOG = LoggerFactory.getLogger(QueuedPutBack.class);
 
     /** @param pop the blocking command that took the elements. The put-back goes to the same partition and slots */
-    QueuedPutBack(Write pop, byte[] operation) {
-        super(Call.ofLane(QueuedPutBack::logFailure), 0, new Write(pop.partition(), pop.slots(), false, operation), 0);
+    QueuedPutBack(Write pop, byte[] operation, CommandTable commands) {
+        super(
+                Call.ofLane(commands, QueuedPutBack::logFailure),
+                0,
+                new Write(pop.partition(), pop.slots(), false, operation),
+                0);
     }
 
     @Override

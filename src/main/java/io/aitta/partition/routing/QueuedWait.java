@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Invariant;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -114,12 +115,13 @@ final class QueuedWait extends QueuedWrite {
      */
     volatile long since;
 
-    QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer) {
-        this(write, deadlineNanos, observer, false);
+    QueuedWait(CommandTable commands, Write write, long deadlineNanos, Consumer<Response> observer) {
+        this(commands, write, deadlineNanos, observer, false);
     }
 
-    private QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer, boolean isOrphan) {
-        super(Call.ofLane(observer), 0, write, deadlineNanos);
+    private QueuedWait(
+            CommandTable commands, Write write, long deadlineNanos, Consumer<Response> observer, boolean isOrphan) {
+        super(Call.ofLane(commands, observer), 0, write, deadlineNanos);
         this.isOrphan = isOrphan;
     }
 
@@ -128,7 +130,7 @@ final class QueuedWait extends QueuedWrite {
      * served the command meanwhile, the popped elements are put back.
      */
     QueuedWait orphan() {
-        var orphan = new QueuedWait(write, deadlineNanos, response -> {}, true);
+        var orphan = new QueuedWait(call.commands, write, deadlineNanos, response -> {}, true);
         orphan.id = id;
         orphan.isComplete = true;
         return orphan;
@@ -203,8 +205,8 @@ final class QueuedWait extends QueuedWrite {
 
     private void putBackResult(TableLanes table) {
         if (result != null) {
-            Operations.putBack(write.operation(), result.decode())
-                    .ifPresent(operation -> table.add(new QueuedPutBack(write, operation)));
+            Operations.putBack(write.operation(), result.decode(), call.commands)
+                    .ifPresent(operation -> table.add(new QueuedPutBack(write, operation, call.commands)));
             result = null;
         }
     }

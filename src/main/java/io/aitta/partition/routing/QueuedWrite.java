@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.SlotRange;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.kv.rows.SlotRanges;
@@ -31,6 +32,7 @@ class QueuedWrite extends OpenWrites.Link {
         private static final AtomicInteger LAST_NUMBER = new AtomicInteger();
 
         final int number = LAST_NUMBER.incrementAndGet();
+        final CommandTable commands;
         final boolean isFast;
         final WritePolicy policy;
         final Consumer<Response> observer;
@@ -46,16 +48,27 @@ class QueuedWrite extends OpenWrites.Link {
         /** Whether the call serves blocked clients: a waiter, a put-back, or another write that the lane makes itself. */
         final boolean isOfLane;
 
-        Call(boolean isFast, WritePolicy policy, long timeoutNanos, Consumer<Response> observer) {
-            this(isFast, policy, timeoutNanos, observer, false);
+        Call(
+                CommandTable commands,
+                boolean isFast,
+                WritePolicy policy,
+                long timeoutNanos,
+                Consumer<Response> observer) {
+            this(commands, isFast, policy, timeoutNanos, observer, false);
         }
 
-        static Call ofLane(Consumer<Response> observer) {
-            return new Call(false, WritePolicy.KEEP_TRYING, 0, observer, true);
+        static Call ofLane(CommandTable commands, Consumer<Response> observer) {
+            return new Call(commands, false, WritePolicy.KEEP_TRYING, 0, observer, true);
         }
 
         private Call(
-                boolean isFast, WritePolicy policy, long timeoutNanos, Consumer<Response> observer, boolean isOfLane) {
+                CommandTable commands,
+                boolean isFast,
+                WritePolicy policy,
+                long timeoutNanos,
+                Consumer<Response> observer,
+                boolean isOfLane) {
+            this.commands = commands;
             this.isOfLane = isOfLane;
             this.isFast = isFast;
             this.policy = policy;
@@ -146,8 +159,9 @@ class QueuedWrite extends OpenWrites.Link {
     final int[] keySlots() {
         if (keySlots == null) {
             var range = requireNonNull(write.slots());
-            keySlots =
-                    range.first() == range.last() ? new int[] {range.first()} : Operations.slotsOf(write.operation());
+            keySlots = range.first() == range.last()
+                    ? new int[] {range.first()}
+                    : Operations.slotsOf(write.operation(), call.commands);
         }
         return keySlots;
     }

@@ -1,8 +1,8 @@
 package io.aitta.partition.routing;
 
 import io.aitta.common.Invariant;
+import io.aitta.kv.Blocking;
 import io.aitta.kv.Operations;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;

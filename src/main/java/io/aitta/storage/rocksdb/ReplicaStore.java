@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
@@ -103,18 +104,19 @@ public interface ReplicaStore {
      * @throws io.aitta.kv.space.WorkMemory.Exhausted if there is no memory for a large reply now
      * @throws StoreException if a value is corrupt
      */
-    default List<GetOutcome> get(List<GetOperation> gets, long nowMillis) {
-        return get(gets, nowMillis, LockedKeys.NONE, () -> {});
+    default List<GetOutcome> get(List<GetOperation> gets, CommandTable commands, long nowMillis) {
+        return get(gets, commands, nowMillis, LockedKeys.NONE, () -> {});
     }
 
     /**
-     * Like {@link #get(List, long)}, with a callback.
+     * Like {@link #get(List, CommandTable, long)}, with a callback.
      *
      * @param locked the keys whose reading throws {@link io.aitta.kv.space.KeyLocked}
      * @param onSnapshot called as soon as the point in time of the read is fixed, before any slow work. It is called
      *     again if the read has to be repeated
      */
-    List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot);
+    List<GetOutcome> get(
+            List<GetOperation> gets, CommandTable commands, long nowMillis, LockedKeys locked, Runnable onSnapshot);
 
     /**
      * A point-in-time view of the replica. It can be read in chunks while further entries are applied. Must be closed.

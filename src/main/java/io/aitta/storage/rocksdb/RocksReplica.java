@@ -4,6 +4,7 @@ import com.google.common.collect.Iterables;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.DecodedEntry;
@@ -256,17 +257,18 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
+    public List<GetOutcome> get(
+            List<GetOperation> gets, CommandTable commands, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         return withOptimisticRead("read keys", isIntact -> {
             if (gets.size() > MAX_GETS_AT_ONCE || !Iterables.all(gets, Queries::needsOnlyValue)) {
-                return getOneByOne(gets, nowMillis, locked, onSnapshot, isIntact);
+                return getOneByOne(gets, commands, nowMillis, locked, onSnapshot, isIntact);
             }
             var rowKeys = new ArrayList<byte[]>(gets.size());
             var owned = SlotRanges.of(applyState());
             gets.forEach(get -> rowKeys.add(locked.check(WrongPartition.check(RowLayout.value(get.getKey()), owned))));
             var rows = cached.tryGet(rowKeys).orElse(null);
             if (rows == null) {
-                return getOneByOne(gets, nowMillis, locked, onSnapshot, isIntact);
+                return getOneByOne(gets, commands, nowMillis, locked, onSnapshot, isIntact);
             }
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             onSnapshot.run();
@@ -276,9 +278,9 @@ final class RocksReplica implements ReplicaStore {
                 if (Queries.needsChunks(gets.get(i), stored)) {
                     // The chunks must be from the same point in time as their header, so everything is read again from
                     // a snapshot.
-                    return getOneByOne(gets, nowMillis, locked, onSnapshot, isIntact);
+                    return getOneByOne(gets, commands, nowMillis, locked, onSnapshot, isIntact);
                 }
-                outcomes.add(Queries.serve(gets.get(i), stored, nowMillis, onBug));
+                outcomes.add(Queries.serve(gets.get(i), commands, stored, nowMillis, onBug));
             }
             return outcomes;
         });
@@ -289,7 +291,12 @@ final class RocksReplica implements ReplicaStore {
      * the other, until their results exceed {@link Queries#maxBytes}. All rows are read as of one point in time.
      */
     private List<GetOutcome> getOneByOne(
-            List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot, BooleanSupplier isIntact) {
+            List<GetOperation> gets,
+            CommandTable commands,
+            long nowMillis,
+            LockedKeys locked,
+            Runnable onSnapshot,
+            BooleanSupplier isIntact) {
         // Read the revision before taking the snapshot, so that the snapshot has all writes up to this revision.
         long revision = applyState().getRevision();
         return cached.atSnapshot(reader -> {
@@ -299,6 +306,7 @@ final class RocksReplica implements ReplicaStore {
             for (long bytes = 0; outcomes.size() < gets.size() && bytes <= Queries.maxBytes(gets); ) {
                 var outcome = Queries.serve(
                         gets.get(outcomes.size()),
+                        commands,
                         guarded,
                         SlotRanges.of(applyState()),
                         revision,

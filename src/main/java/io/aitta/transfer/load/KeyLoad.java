@@ -5,6 +5,7 @@ import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Release;
 import io.aitta.kv.DetachedWrites;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.redis.DumpCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.RowLayout;
@@ -175,7 +176,7 @@ public final class KeyLoad implements AutoCloseable {
      */
     public synchronized TableLoader.Source rows(long version, long nowMillis, Omissions omissions) {
         return (slots, sink) -> {
-            var writes = new DetachedWrites(version, limits);
+            var writes = new DetachedWrites(ElementCodec.ALL_TYPES, version, limits);
             for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
                 try (var rows = new BucketRows(bucket, directory, memoryBytes / BUFFER_DIVISOR, sink);
                         var scratch = new ScratchRows(directory, memoryBytes / BUFFER_DIVISOR)) {

@@ -17,6 +17,7 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.search.service.IndexSplitVeto;
 import io.aitta.security.Authorizer;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
@@ -52,6 +53,7 @@ public final class FakeAdmin {
                         nodes.agents,
                         new LiveSettings(TestSettings.DEFAULTS.current()),
                         partitions,
+                        new IndexSplitVeto(partitions),
                         limits,
                         SplitSettings.DEFAULT,
                         millis -> {})

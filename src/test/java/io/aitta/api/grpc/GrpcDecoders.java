@@ -13,6 +13,7 @@ import io.aitta.api.RequestRecorder;
 import io.aitta.api.TestCalls;
 import io.aitta.decoders.Hostile;
 import io.aitta.decoders.Meter;
+import io.aitta.kv.DataCommands;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.Backup;
@@ -28,7 +29,7 @@ import java.util.stream.Stream;
 
 /** The decoders of the gRPC port, for {@code DecodersTest}. */
 public final class GrpcDecoders {
-    private static final RequestRecorder RECORDER = new RequestRecorder(TestCalls.METRICS);
+    private static final RequestRecorder RECORDER = new RequestRecorder(TestCalls.METRICS, DataCommands.TABLE);
     private static final List<Rpc> METHODS = Stream.of(
                     Rpc.allOf(KvProto.getDescriptor(), Kv.class, call -> null, RECORDER),
                     Rpc.allOf(AdminProto.getDescriptor(), Admin.class, call -> null, RECORDER),

@@ -11,10 +11,10 @@ import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
 import io.aitta.api.TestCalls;
 import io.aitta.api.admin.FakeAdmin;
-import io.aitta.api.pubsub.Publisher;
-import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.ConfigException;
 import io.aitta.config.GrpcSettings;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.security.PortSecurity;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -57,8 +57,9 @@ class GrpcServerTest {
         var services = new GrpcServer.Services(
                 new FakePartitions(),
                 new FakeChanges(),
-                Publisher.NONE,
-                new ScriptRegistry(new FakePartitions()),
+                DataCommands.TABLE,
+                OpenServer.fakeCommands(),
+                ElementCodec.ALL_TYPES,
                 new Routing(new FakeTopology()),
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
                 OpenServer::noLoads,

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
+import io.aitta.api.OpenServer;
 import io.aitta.api.http.ApiRoute;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.proto.v1.AdminProto;
@@ -49,7 +50,8 @@ class HttpNeedsTest {
     /** Whether {@code reader}, who may read all tables but do nothing else, may call this method. */
     private static boolean mayReader(Principal reader, RpcPermission permission, MethodDescriptor method) {
         try {
-            permission.require(reader, DynamicMessage.getDefaultInstance(method.getInputType()));
+            permission.require(
+                    reader, DynamicMessage.getDefaultInstance(method.getInputType()), OpenServer.fakeCommands());
             return true;
         } catch (AccessDenied denied) {
             return false;

@@ -9,6 +9,7 @@ import io.aitta.api.TestCalls;
 import io.aitta.config.HttpSettings;
 import io.aitta.config.LimitSettings;
 import io.aitta.config.Settings;
+import io.aitta.kv.DataCommands;
 import io.aitta.security.AuditLog;
 import java.io.IOException;
 import java.net.URI;
@@ -62,7 +63,7 @@ final class OpenHttpServer implements AutoCloseable {
                 guard,
                 new AuditLog(),
                 new AdmissionControl(LIMITS),
-                new RequestRecorder(TestCalls.METRICS),
+                new RequestRecorder(TestCalls.METRICS, DataCommands.TABLE),
                 routes,
                 () -> Duration.ofSeconds(5),
                 List.of(pages));

@@ -48,7 +48,7 @@ class RedirectTest {
 
     @Test
     void batchesOfReadsAreRegroupedAfterARedirect() {
-        var batches = new BatchService(partitions, routing, checks, clock);
+        var batches = new BatchService(partitions, routing, checks, clock, OpenServer.fakeCommands());
         partitions.apply(
                 new PartitionId("default", 1, 0),
                 Operation.newBuilder().setSet(Requests.set("b", "v")).build());

@@ -9,7 +9,6 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
 import io.aitta.api.TestCalls;
-import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.BrowsedKey;
@@ -23,8 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class KeyBrowserTest {
     private final FakePartitions partitions = new FakePartitions();
     private final FakeTopology topology = new FakeTopology();
-    private final KeyBrowser browser =
-            new KeyBrowser(partitions, new ScriptRegistry(partitions), new Routing(topology), OpenServer.LIMITS);
+    private final KeyBrowser browser = OpenServer.keyBrowser(partitions, new Routing(topology));
 
     KeyBrowserTest() {
         topology.publish(FakeTopology.of(3, "default", 16));

@@ -13,6 +13,7 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplicas;
@@ -116,7 +117,7 @@ class ScanAcrossSplitsTest {
         }
 
         List<String> keys(ScanRequest.Builder request) {
-            var scans = new ScanService(this, routing, OpenServer.LIMITS);
+            var scans = new ScanService(this, routing, OpenServer.LIMITS, ElementCodec.ALL_TYPES);
             var keys = new ArrayList<String>();
             do {
                 request.setTable(name).setLimit(random.nextInt(1, 30));

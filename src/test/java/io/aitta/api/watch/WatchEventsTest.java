@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryState;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.Event;
@@ -23,7 +24,9 @@ class WatchEventsTest {
         var entry = new Changed(
                 1, StoredChanges.newBuilder().addAllChanges(state.changes).build());
 
-        assertThat(WatchEvents.responses(0, List.of(entry), form).get(0).getEventsList())
+        assertThat(WatchEvents.responses(0, List.of(entry), form, ElementCodec.ALL_TYPES)
+                        .get(0)
+                        .getEventsList())
                 .map(Event::getKind)
                 .containsExactly(Event.Kind.KIND_DELETE);
     }

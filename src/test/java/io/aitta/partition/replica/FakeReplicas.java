@@ -5,6 +5,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.StallDetector;
@@ -32,7 +33,7 @@ public final class FakeReplicas {
 
     /** Returns a node without replicas, whose time the test controls. */
     public static NodeResources node(NodeClock clock) {
-        return NodeResources.create(clock, new HeapBudget(), fastDisk(), new Corruption());
+        return NodeResources.create(DataCommands.TABLE, clock, new HeapBudget(), fastDisk(), new Corruption());
     }
 
     public static NodeResources node() {
@@ -59,6 +60,7 @@ public final class FakeReplicas {
             ActorSystem<?> system) {
         return new PartitionRouter(
                 self,
+                DataCommands.TABLE,
                 node.replicas(),
                 node.clock(),
                 node.stalls(),

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
@@ -65,7 +66,8 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
+    public List<GetOutcome> get(
+            List<GetOperation> gets, CommandTable commands, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         beforeSnapshot.run();
         onSnapshot.run();
         afterSnapshot.run();

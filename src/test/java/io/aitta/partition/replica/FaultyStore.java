@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
@@ -59,9 +60,12 @@ final class FaultyStore {
                 ReplicaStore.class,
                 real,
                 "get",
-                arguments ->
-                        real.get((List<GetOperation>) arguments[0], (long) arguments[1], LockedKeys.NONE, (Runnable)
-                                arguments[3]));
+                arguments -> real.get(
+                        (List<GetOperation>) arguments[0],
+                        DataCommands.TABLE,
+                        (long) arguments[2],
+                        LockedKeys.NONE,
+                        (Runnable) arguments[4]));
     }
 
     /** The locks are hidden only from the {@link Proposer}, which reads the apply state when it begins a term. */

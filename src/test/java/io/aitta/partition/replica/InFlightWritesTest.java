@@ -4,6 +4,7 @@ import static io.aitta.partition.replica.FakeStore.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import io.aitta.kv.DataCommands;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -25,7 +26,8 @@ class InFlightWritesTest {
 
     private final TestProbe<Replica.Response> here = KIT.createTestProbe();
     private final TestProbe<Replica.Response> there = KIT.createTestProbe();
-    private final InFlightWrites inFlight = new InFlightWrites(System::nanoTime, ReplicaMetrics.none());
+    private final InFlightWrites inFlight =
+            new InFlightWrites(System::nanoTime, DataCommands.TABLE, ReplicaMetrics.none());
 
     @AfterAll
     static void stop() {

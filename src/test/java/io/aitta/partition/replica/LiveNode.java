@@ -11,6 +11,7 @@ import io.aitta.config.SettingsReport;
 import io.aitta.config.TestSettings;
 import io.aitta.health.HealthMonitor;
 import io.aitta.health.LiveHealth;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.types.Value;
 import io.aitta.metrics.JournalMetrics;
@@ -161,7 +162,8 @@ public final class LiveNode implements AutoCloseable {
                 name);
         store = RocksStore.open(dir.resolve("store"), sizes.cacheBytes(), sizes.writeBufferBytes());
         var clock = new NodeClock(() -> System.currentTimeMillis() + clockErrorMillis, System::nanoTime);
-        resources = NodeResources.create(clock, new HeapBudget(), setup.coldReads(store), new Corruption());
+        resources = NodeResources.create(
+                DataCommands.TABLE, clock, new HeapBudget(), setup.coldReads(store), new Corruption());
         replicas = resources.replicas();
         // A classic system, as in a real node, so that the data plane can start top-level actors.
         var system = ActorSystem.create("live", journal.overrides().withFallback(config));

@@ -10,7 +10,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
-import io.aitta.kv.DividedRead;
+import io.aitta.kv.DividedCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.partition.replica.ShellLoads.Situation;
@@ -166,7 +166,7 @@ final class ShellLoadClient {
     private CompletionStage<?> readAcross() {
         var before = model.now();
         var table = table();
-        var read = DividedRead.of(
+        var read = DividedCommands.of(
                 GetOperation.newBuilder()
                         .setRedis(Commands.multi(gets(HOT_KEYS)))
                         .build(),

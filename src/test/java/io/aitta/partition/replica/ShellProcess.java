@@ -9,6 +9,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.health.HealthMonitor;
+import io.aitta.kv.DataCommands;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.node.DataPlane;
 import io.aitta.node.DataPlaneOptions;
@@ -101,6 +102,7 @@ final class ShellProcess {
         id = node.id;
         virtual = new VirtualProcess(world.time, world.random);
         resources = NodeResources.create(
+                DataCommands.TABLE,
                 new NodeClock(this::wallMillis, this::nanos),
                 new HeapBudget(this::heapLimit),
                 world.hasColdReads ? new SimulatedColdReads(world, virtual) : FakeReplicas.fastDisk(),

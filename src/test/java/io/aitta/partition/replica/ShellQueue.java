@@ -3,7 +3,8 @@ package io.aitta.partition.replica;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
-import io.aitta.kv.DividedRead;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.DividedCommands;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -128,11 +129,13 @@ final class ShellQueue {
         var process = node.process().orElseThrow();
         int number = waits;
         var pop = world.random.nextBoolean() ? write(node, "blpop", key, 0) : popFromEither(node);
-        var request = Operations.decode(pop.operation()).orElseThrow().getRedis();
+        var request = Operations.decode(pop.operation(), DataCommands.TABLE)
+                .orElseThrow()
+                .getRedis();
         var slots = node.slots();
         var wait = process.router.await(
                 pop,
-                () -> DividedRead.ofPrecheck(request, slots),
+                () -> DividedCommands.ofPrecheck(request, slots),
                 process.deadline(DEADLINE),
                 reply -> ended(number, reply));
         if (!isStopped && world.random.nextBoolean()) {

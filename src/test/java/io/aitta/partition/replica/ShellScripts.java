@@ -1,11 +1,11 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.KeySlots;
 import io.aitta.history.Operation;
 import io.aitta.history.Response;
 import io.aitta.kv.Commands;
 import io.aitta.kv.DataCommands;
+import io.aitta.kv.KeySlots;
 import io.aitta.kv.ReadAttempts;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
@@ -186,7 +186,7 @@ final class ShellScripts {
                         complete(found.outcomes().get(0).getAttempt(), false, onReply, onFailure);
                         return;
                     }
-                    var write = Write.toKeys(partition, KeySlots.of(keys, List.of()), Commands.write(request));
+                    var write = Write.toKeys(partition, KeySlots.of(keys), Commands.write(request));
                     process.router.write(
                             List.of(write.withScriptsOf(request).from(name.hashCode())),
                             Acknowledgement.QUORUM,

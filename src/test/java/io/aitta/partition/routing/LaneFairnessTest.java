@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import java.util.ArrayDeque;
@@ -109,7 +110,7 @@ class LaneFairnessTest {
     @Test
     void aPopDoesNotOvertakeAPutBack() {
         var flood = add(FLOOD, 1_000, 1_000);
-        queue.addLast(new QueuedPutBack(write(0, 10), new byte[300_000]));
+        queue.addLast(new QueuedPutBack(write(0, 10), new byte[300_000], DataCommands.TABLE));
         add(NEIGHBOR, 1, 10);
 
         assertThat(nextBatch()).isEqualTo(flood.subList(0, 500));
@@ -175,7 +176,7 @@ class LaneFairnessTest {
     }
 
     private List<QueuedWrite> add(int connection, int count, int bytes) {
-        var call = new QueuedWrite.Call(false, WritePolicy.FAIL_FAST, 1, response -> {});
+        var call = new QueuedWrite.Call(DataCommands.TABLE, false, WritePolicy.FAIL_FAST, 1, response -> {});
         var added = new ArrayList<QueuedWrite>();
         for (int i = 0; i < count; i++) {
             added.add(new QueuedWrite(call, i, write(connection, bytes), 0));
@@ -185,7 +186,8 @@ class LaneFairnessTest {
     }
 
     private QueuedWrite addWaiter(String key) {
-        var waiter = new QueuedWait(Write.toKeys(FIRST, 0, Commands.write("blpop", key, 0)), 0, response -> {});
+        var waiter = new QueuedWait(
+                DataCommands.TABLE, Write.toKeys(FIRST, 0, Commands.write("blpop", key, 0)), 0, response -> {});
         queue.addLast(waiter);
         return waiter;
     }

@@ -11,6 +11,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -52,6 +53,7 @@ class LaneInvariantsTest {
     private final List<RuntimeException> bugs = new ArrayList<>();
     private final Lanes lanes = new Lanes(
             new NodeId("n1"),
+            DataCommands.TABLE,
             clock,
             new LaneNode(new LaneWorld(1, LaneBug.NONE, false), "only-for-its-topology"),
             (attempt, then) -> sent.add(new Sent(attempt, then)),
@@ -243,7 +245,8 @@ class LaneInvariantsTest {
     }
 
     private QueuedWrite queued(CompletableFuture<WriteReply> reply) {
-        var call = new QueuedWrite.Call(false, WritePolicy.FAIL_FAST, 0, response -> reply.complete(response.reply()));
+        var call = new QueuedWrite.Call(
+                DataCommands.TABLE, false, WritePolicy.FAIL_FAST, 0, response -> reply.complete(response.reply()));
         return new QueuedWrite(call, 0, Write.toPartition(FIRST, OPERATION), deadline());
     }
 

@@ -11,6 +11,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
@@ -80,6 +81,7 @@ final class LaneNode implements Placements {
         var clock = new NodeClock(world::nowMillis, world.time::nanos);
         this.lanes = new Lanes(
                 new NodeId(name),
+                DataCommands.TABLE,
                 clock,
                 this,
                 this::send,
@@ -328,7 +330,9 @@ final class LaneNode implements Placements {
             respond.accept(List.of(new Rejection(ErrorReason.PARTITION_NOT_FOUND, "no such partition")));
         } else if (world.happens(0.05)) {
             respond.accept(List.of(new Rejection(world.pick(REJECTIONS), "rejected")));
-        } else if (world.happens(0.02) && attempt.operations().stream().allMatch(Operations::adds)) {
+        } else if (world.happens(0.02)
+                && attempt.operations().stream()
+                        .allMatch(operation -> Operations.adds(operation, DataCommands.TABLE))) {
             respond.accept(List.of(new Rejection(ErrorReason.DISK_FULL, "full")));
         } else {
             primary.take(name, attempt, respond);

@@ -6,6 +6,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
@@ -199,7 +200,7 @@ final class LanePrimary {
     }
 
     private boolean park(Received received) {
-        var poll = Operations.pollOf(received.attempt.operations().get(0));
+        var poll = Operations.pollOf(received.attempt.operations().get(0), DataCommands.TABLE);
         poll.ifPresent(it -> {
             evaluator.poll(it, world.nowMillis());
             polls.put(it.getLane(), new Poll(it.getNode(), received));

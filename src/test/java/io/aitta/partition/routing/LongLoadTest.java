@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -32,6 +33,7 @@ class LongLoadTest {
     private final ArrayDeque<Consumer<List<WriteReply>>> attempts = new ArrayDeque<>();
     private final Lanes lanes = new Lanes(
             new NodeId("n1"),
+            DataCommands.TABLE,
             new NodeClock(() -> 1_000, () -> nowNanos),
             new LaneNode(new LaneWorld(1, LaneBug.NONE, false), "only-for-its-topology"),
             (attempt, then) -> attempts.add(then),

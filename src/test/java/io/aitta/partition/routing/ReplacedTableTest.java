@@ -6,6 +6,7 @@ import com.google.common.reflect.Reflection;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -30,6 +31,7 @@ class ReplacedTableTest {
 
     private final Lanes lanes = new Lanes(
             new NodeId("n1"),
+            DataCommands.TABLE,
             new NodeClock(() -> 0, () -> 0),
             Reflection.newProxy(Placements.class, (proxy, method, arguments) -> switch (method.getName()) {
                 case "isGone", "isReplaced" -> isReplaced;

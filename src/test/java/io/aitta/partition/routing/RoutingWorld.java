@@ -10,6 +10,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
@@ -99,6 +100,7 @@ final class RoutingWorld implements Placements {
         long roundTripNanos = seed % 2 == 0 ? 0 : 20 * MILLI;
         lanes = new Lanes(
                 new NodeId("n1"),
+                DataCommands.TABLE,
                 new NodeClock(this::nowMillis, time::nanos),
                 this,
                 this::send,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
 import io.aitta.kv.Operations;
@@ -287,7 +288,7 @@ final class SpanningWorld {
             var words = new ArrayList<Object>(List.of("blpop", 0));
             words.addAll(1, keys);
             command = Commands.write(words.toArray());
-            standIns = StandIns.of(command, ByteString.copyFromUtf8("client " + clients.size()));
+            standIns = StandIns.of(command, ByteString.copyFromUtf8("client " + clients.size()), DataCommands.TABLE);
             wait = new SpanningWait(this, standIns.size(), false);
             clients.add(this);
             wait.start();
@@ -386,11 +387,12 @@ final class SpanningWorld {
 
         @Override
         public void putBack(WriteReply.Done result) {
-            Operations.putBack(command, result.decode())
+            Operations.putBack(command, result.decode(), DataCommands.TABLE)
                     .filter(any -> planted != Bug.NO_PUT_BACK)
                     .ifPresent(operation -> {
-                        var partition = partitions.get(
-                                Operations.firstKeyOf(operation).orElseThrow().toStringUtf8());
+                        var partition = partitions.get(Operations.firstKeyOf(operation, DataCommands.TABLE)
+                                .orElseThrow()
+                                .toStringUtf8());
                         partition.send(() -> partition.run(operation));
                     });
         }

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeStore;
@@ -122,7 +123,8 @@ class StoredChangesTest {
         var state = new TreeMap<String, String>();
         for (var key : KEYS) {
             if (span.contains(ByteString.copyFromUtf8(key))) {
-                var outcome = replica.get(FakeStore.gets(key), 1).get(0);
+                var outcome =
+                        replica.get(FakeStore.gets(key), DataCommands.TABLE, 1).get(0);
                 if (outcome.hasValue()) {
                     state.put(key, outcome.getValue().getValue().toStringUtf8());
                 }

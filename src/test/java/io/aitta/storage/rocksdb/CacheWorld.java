@@ -7,6 +7,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.FieldKey;
@@ -342,8 +343,8 @@ final class CacheWorld implements AutoCloseable {
             gets.addAll(Writes.gets(key));
         }
         var replica = store.replica(partition);
-        var expected = replica.get(gets, 1);
-        assertThat(replica.get(gets, 1, LockedKeys.NONE, () -> changeAndWriteBack(partition)))
+        var expected = replica.get(gets, DataCommands.TABLE, 1);
+        assertThat(replica.get(gets, DataCommands.TABLE, 1, LockedKeys.NONE, () -> changeAndWriteBack(partition)))
                 .as("a slow read")
                 .isEqualTo(expected);
     }
@@ -355,7 +356,7 @@ final class CacheWorld implements AutoCloseable {
                 Commands.read(Commands.command("xrange", stream, "-", "+")),
                 Commands.read(Commands.command("xrevrange", stream, "+", "-")));
         var replica = store.replica(partition);
-        var expected = replica.get(gets, 1);
+        var expected = replica.get(gets, DataCommands.TABLE, 1);
         Runnable meanwhile = () -> {
             if (random.nextBoolean()) {
                 changeStreamAndWriteBack(partition);
@@ -364,7 +365,7 @@ final class CacheWorld implements AutoCloseable {
                 loadRangeSlowly(partition);
             }
         };
-        assertThat(replica.get(gets, 1, LockedKeys.NONE, meanwhile))
+        assertThat(replica.get(gets, DataCommands.TABLE, 1, LockedKeys.NONE, meanwhile))
                 .as("a slow read of a stream")
                 .isEqualTo(expected);
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.TestOperations;
 import io.aitta.partition.replica.FakeStore;
 import java.io.IOException;
@@ -46,7 +47,7 @@ class CorruptionTest {
 
     @Test
     void corruptionIsDetectedByARead() {
-        assertFoundBy(replica -> replica.get(FakeStore.gets("key 50", "key 70"), 0));
+        assertFoundBy(replica -> replica.get(FakeStore.gets("key 50", "key 70"), DataCommands.TABLE, 0));
     }
 
     @Test

@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.collections.HashCommands;
 import io.aitta.kv.rows.KeySpan;
@@ -118,8 +119,9 @@ class HashesTest {
         var prefetched =
                 Commands.read(command("get", "v")).toBuilder().setKey(utf8("v")).build();
 
-        var batched = replica.get(List.of(value, prefetched), 1);
-        var oneByOne = replica.get(List.of(value, prefetched, Commands.read(command("hget", "h", "a"))), 1);
+        var batched = replica.get(List.of(value, prefetched), DataCommands.TABLE, 1);
+        var oneByOne = replica.get(
+                List.of(value, prefetched, Commands.read(command("hget", "h", "a"))), DataCommands.TABLE, 1);
 
         assertThat(batched.get(0).getValue().getValue()).isEqualTo(utf8("text"));
         assertThat(batched.get(1).getRedis().getText()).isEqualTo(utf8("text"));
@@ -142,8 +144,14 @@ class HashesTest {
                 .setTimeToLiveMillis(10);
         Entries.apply(
                 replica, 1000, List.of(Operations.encode(Operation.newBuilder().setSetFields(set), null)));
-        assertThat(replica.get(Writes.gets("h"), 1009).get(0).hasValue()).isTrue();
-        assertThat(replica.get(Writes.gets("h"), 1010).get(0).hasValue()).isFalse();
+        assertThat(replica.get(Writes.gets("h"), DataCommands.TABLE, 1009)
+                        .get(0)
+                        .hasValue())
+                .isTrue();
+        assertThat(replica.get(Writes.gets("h"), DataCommands.TABLE, 1010)
+                        .get(0)
+                        .hasValue())
+                .isFalse();
         assertThat(fields()).containsOnlyKeys("h");
         Entries.apply(replica, 1010, List.of(Operations.removeExpired(10)));
         assertThat(fields()).isEmpty();
@@ -202,11 +210,13 @@ class HashesTest {
     }
 
     private RedisReply read(RedisCommand command) {
-        return replica.get(List.of(Commands.read(command)), 1).get(0).getRedis();
+        return replica.get(List.of(Commands.read(command)), DataCommands.TABLE, 1)
+                .get(0)
+                .getRedis();
     }
 
     private io.aitta.proto.record.v1.StoredValue get(String key) {
-        return replica.get(Writes.gets(key), 1).get(0).getValue();
+        return replica.get(Writes.gets(key), DataCommands.TABLE, 1).get(0).getValue();
     }
 
     /** Returns the number of fields of each key. */

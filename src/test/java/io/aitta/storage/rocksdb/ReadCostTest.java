@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.KeySpan;
@@ -62,7 +63,10 @@ class ReadCostTest {
     void newFieldsAreSetWithoutLookingAtThem() throws RocksDBException {
         var outcome = Writes.apply(replica, hash("a", "past", 50)).get(0);
         assertThat(outcome.hasSetFields()).isTrue();
-        assertThat(replica.get(Writes.gets("a"), 1).get(0).getValue().getFields())
+        assertThat(replica.get(Writes.gets("a"), DataCommands.TABLE, 1)
+                        .get(0)
+                        .getValue()
+                        .getFields())
                 .isEqualTo(1 + 50);
         assertThat(removedRowsLookedAt()).isZero();
     }
@@ -72,7 +76,7 @@ class ReadCostTest {
         for (String key : List.of("a", "b")) {
             var missing = Commands.read(Commands.command("hget", key, "x"));
             var all = Commands.read(Commands.command("hkeys", key));
-            var outcomes = replica.get(List.of(missing, all), 1);
+            var outcomes = replica.get(List.of(missing, all), DataCommands.TABLE, 1);
             assertThat(outcomes.get(0).getRedis()).isEqualTo(Replies.NIL);
             assertThat(outcomes.get(1).getRedis().getElementsCount()).isEqualTo(key.equals("a") ? 1 : 0);
         }
@@ -83,7 +87,7 @@ class ReadCostTest {
     void valuesThatAreNotRequestedAreNotInMemoryTogether() throws RocksDBException {
         Writes.apply(replica, Writes.set("v", new byte[100_000]));
         var get = Commands.read(Commands.command("strlen", "v"));
-        var outcomes = replica.get(Collections.nCopies(10, get), 1);
+        var outcomes = replica.get(Collections.nCopies(10, get), DataCommands.TABLE, 1);
         assertThat(outcomes).hasSize(10).allMatch(outcome -> outcome.getRedis().getInteger() == 100_000);
         // This counts the values that one call reads at once, which would be in memory together.
         assertThat(engine.db().getPerfContext().getMultigetReadBytes()).isZero();

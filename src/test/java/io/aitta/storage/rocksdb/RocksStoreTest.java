@@ -16,6 +16,7 @@ import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RocksDbLibrary;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -158,10 +159,11 @@ class RocksStoreTest {
         try (var store = open(directory)) {
             var replica = store.replica(P);
             apply(replica, set("a", "1"), set("c", "3"));
-            assertThat(replica.get(gets("c", "b", "a", "c"), 1))
+            assertThat(replica.get(gets("c", "b", "a", "c"), DataCommands.TABLE, 1))
                     .extracting(outcome -> outcome.getValue().getValue().toStringUtf8())
                     .containsExactly("3", "", "1", "3");
-            assertThat(replica.get(gets("b"), 1).get(0).hasValue()).isFalse();
+            assertThat(replica.get(gets("b"), DataCommands.TABLE, 1).get(0).hasValue())
+                    .isFalse();
         }
     }
 
@@ -171,8 +173,10 @@ class RocksStoreTest {
             var replica = store.replica(P);
             var key = ByteString.copyFromUtf8("k");
             Entries.apply(replica, 1000, List.of(Operations.set(key, key, 10, null)));
-            assertThat(replica.get(gets("k"), 1009).get(0).hasValue()).isTrue();
-            assertThat(replica.get(gets("k"), 1010)).containsExactly(GetOutcome.getDefaultInstance());
+            assertThat(replica.get(gets("k"), DataCommands.TABLE, 1009).get(0).hasValue())
+                    .isTrue();
+            assertThat(replica.get(gets("k"), DataCommands.TABLE, 1010))
+                    .containsExactly(GetOutcome.getDefaultInstance());
         }
     }
 
@@ -305,7 +309,7 @@ class RocksStoreTest {
                 try (var snapshot = replica.view()) {
                     while (true) {
                         read(replica, "a");
-                        replica.get(gets("a", "b"), 1);
+                        replica.get(gets("a", "b"), DataCommands.TABLE, 1);
                         snapshot.next(null, 10);
                         reads.incrementAndGet();
                     }
@@ -344,7 +348,7 @@ class RocksStoreTest {
             var reader = new Thread(() -> {
                 started.countDown();
                 while (done.getCount() > 0 && torn.get() == null) {
-                    var versions = replica.get(gets(keys), 1).stream()
+                    var versions = replica.get(gets(keys), DataCommands.TABLE, 1).stream()
                             .map(outcome -> outcome.getValue().getValue())
                             .distinct()
                             .toList();

@@ -11,6 +11,7 @@ import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Trials;
@@ -259,7 +260,7 @@ class RowCacheTest {
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
         try {
             engine.db().getPerfContext().reset();
-            IntStream.range(0, 20).forEach(i -> replica.get(get, 1));
+            IntStream.range(0, 20).forEach(i -> replica.get(get, DataCommands.TABLE, 1));
             assertThat(engine.db().getPerfContext().getInternalDeleteSkippedCount())
                     .isBetween(1_000L, 3 * 2_800L);
         } finally {
@@ -321,7 +322,8 @@ class RowCacheTest {
 
     private static List<String> lrange(ReplicaStore replica, int first, int last) {
         var get = Commands.read(Commands.command("lrange", "q", first, last));
-        return Commands.texts(replica.get(List.of(get), 1).get(0).getRedis());
+        return Commands.texts(
+                replica.get(List.of(get), DataCommands.TABLE, 1).get(0).getRedis());
     }
 
     @Test
@@ -410,7 +412,7 @@ class RowCacheTest {
         return () -> {
             do {
                 long applied = replica.applyState().getAppliedIndex();
-                var seen = replica.get(gets, 1).stream()
+                var seen = replica.get(gets, DataCommands.TABLE, 1).stream()
                         .limit(keys)
                         .map(outcome -> Long.parseLong(
                                 "0" + outcome.getValue().getValue().toStringUtf8()))
@@ -432,7 +434,7 @@ class RowCacheTest {
                 Commands.read(Commands.command("xrange", "q", "-", "+")));
         Runnable check = () -> {
             long applied = replica.applyState().getAppliedIndex();
-            var outcomes = replica.get(gets, 1);
+            var outcomes = replica.get(gets, DataCommands.TABLE, 1);
             long last = idsIn(outcomes.get(0).getRedis()).stream().findFirst().orElse(0L);
             assertThat(last).isGreaterThanOrEqualTo(applied);
             assertThat(idsIn(outcomes.get(1).getRedis()))
@@ -440,7 +442,7 @@ class RowCacheTest {
                             .boxed()
                             .toList());
         };
-        Runnable trial = () -> new Trials(replica.applyState(), false, 1, System::nanoTime)
+        Runnable trial = () -> new Trials(DataCommands.TABLE, replica.applyState(), false, 1, System::nanoTime)
                 .ofReads(gets)
                 .forEach(each -> each.run(replica.rows(), 1));
         var isDone = new AtomicBoolean();

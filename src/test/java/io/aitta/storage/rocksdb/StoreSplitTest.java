@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
@@ -114,7 +115,8 @@ class StoreSplitTest {
                 .addCommandsBuilder()
                 .addArguments(utf8("hgetall"))
                 .addArguments(utf8("foo"));
-        assertThatThrownBy(() -> parent.get(List.of(fields.build()), 1)).isInstanceOf(WrongPartition.class);
+        assertThatThrownBy(() -> parent.get(List.of(fields.build()), DataCommands.TABLE, 1))
+                .isInstanceOf(WrongPartition.class);
         assertThat(Writes.read(parent, "bar")).isEqualTo("1");
         assertThat(Writes.read(store.replica(CHILD), "foo")).isEqualTo("2");
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.GetOperation;
@@ -92,7 +93,7 @@ final class Writes {
     }
 
     static Optional<Value> find(ReplicaStore replica, String key, long nowMillis) {
-        return Optional.of(replica.get(gets(key), nowMillis).get(0))
+        return Optional.of(replica.get(gets(key), DataCommands.TABLE, nowMillis).get(0))
                 .filter(GetOutcome::hasValue)
                 .map(outcome -> Value.of(outcome.getValue()));
     }

@@ -32,6 +32,7 @@ import io.aitta.config.ConfigException;
 import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.SentinelSettings;
+import io.aitta.kv.DataCommands;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.security.ConnectionGate;
 import io.aitta.security.PortSecurity;
@@ -158,7 +159,8 @@ public final class RedisServer {
                             system.executionContext());
         }
         var commands = new PortCommands(settings.estimateDbsize());
-        var dispatch = new CommandDispatcher(commands.all(), services, new RequestRecorder(node.metrics()));
+        var dispatch = new CommandDispatcher(
+                commands.all(), services, new RequestRecorder(node.metrics(), DataCommands.TABLE));
         var sockets = new Sockets(system);
         // Netty's timeout of the TLS handshake ends these connections, so this gate needs no sweep.
         var rejected = new ConnectionGate("Redis", MAX_REJECTED, 0, ConnectionGate.HANDSHAKE_TIMEOUT);

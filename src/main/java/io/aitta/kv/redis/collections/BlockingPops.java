@@ -2,13 +2,19 @@ package io.aitta.kv.redis.collections;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.Blocking;
 import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 
 /**
  * The blocking pops, whose reply is the only copy of the elements that they took, and how to undo such a pop if no
@@ -77,6 +83,35 @@ public final class BlockingPops {
         return RedisCommand.newBuilder()
                 .addArguments(ByteString.copyFromUtf8(name))
                 .addAllArguments(arguments)
+                .build();
+    }
+
+    /**
+     * Returns a function that reads from a blocking pop's arguments what the pop waits for.
+     *
+     * @param timeoutPosition the position of the timeout, which is in seconds; -1 for the last argument
+     */
+    static Function<Arguments, Optional<Blocking>> waitingOn(Keys keys, int timeoutPosition, ValueType type) {
+        return call -> {
+            var seconds = call.bytes(Math.floorMod(timeoutPosition, call.size()));
+            double millis = Math.ceil(1000 * Numbers.score(seconds, "ERR timeout is not a float or out of range"));
+            if (millis < 0 || millis > Long.MAX_VALUE / 2.0) {
+                throw new RedisException(millis < 0 ? "ERR timeout is negative" : "ERR timeout is out of range");
+            }
+            return Optional.of(new Blocking(
+                    (long) millis,
+                    keys.positions(call).stream().map(call::bytes).toList(),
+                    type,
+                    Optional.of(ByteString.EMPTY)));
+        };
+    }
+
+    /** The pop that waits for ever for one key, which holds a list or a sorted set. */
+    public static RedisCommand ofKey(ValueType type, ByteString key) {
+        return RedisCommand.newBuilder()
+                .addArguments(ByteString.copyFromUtf8(type == ValueType.VALUE_TYPE_LIST ? "blpop" : "bzpopmin"))
+                .addArguments(key)
+                .addArguments(ByteString.copyFromUtf8("0"))
                 .build();
     }
 }

@@ -10,7 +10,6 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.kv.redis.Aggregate;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Definition;
 import io.aitta.kv.redis.Invocation;
@@ -59,9 +58,9 @@ public final class ListCommands {
         registry.add("rpush", -3, GROW, Keys.ONE, call -> push(call, RIGHT, true));
         registry.add("rpushx", -3, GROW, Keys.ONE, call -> push(call, RIGHT, false));
 
-        var onSource = Blocking.on(Keys.ONE, -1, VALUE_TYPE_LIST);
-        var onAny = Blocking.on(Keys.ALL_BUT_LAST, -1, VALUE_TYPE_LIST);
-        var onCounted = Blocking.on(Keys.counted(2), 1, VALUE_TYPE_LIST);
+        var onSource = BlockingPops.waitingOn(Keys.ONE, -1, VALUE_TYPE_LIST);
+        var onAny = BlockingPops.waitingOn(Keys.ALL_BUT_LAST, -1, VALUE_TYPE_LIST);
+        var onCounted = BlockingPops.waitingOn(Keys.counted(2), 1, VALUE_TYPE_LIST);
         registry.addBlocking("blmove", 6, GROW, Keys.TWO, move, onSource);
         registry.addBlocking("blmpop", -5, SHRINK, Keys.counted(2), call -> popMany(call, 2), onCounted);
         registry.addBlocking("blpop", -3, SHRINK, Keys.ALL_BUT_LAST, call -> popAny(call, LEFT), onAny);

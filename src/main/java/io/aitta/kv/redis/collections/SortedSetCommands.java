@@ -5,7 +5,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SORTED_SET;
 
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Keys;
@@ -50,8 +49,8 @@ public final class SortedSetCommands {
         registry.add(
                 "zscore", 3, READ, Keys.ONE, call -> keys -> scores(call, keys).getElements(0));
 
-        var onAny = Blocking.on(Keys.ALL_BUT_LAST, -1, VALUE_TYPE_SORTED_SET);
-        var onCounted = Blocking.on(Keys.counted(2), 1, VALUE_TYPE_SORTED_SET);
+        var onAny = BlockingPops.waitingOn(Keys.ALL_BUT_LAST, -1, VALUE_TYPE_SORTED_SET);
+        var onCounted = BlockingPops.waitingOn(Keys.counted(2), 1, VALUE_TYPE_SORTED_SET);
         registry.addBlocking("bzmpop", -5, SHRINK, Keys.counted(2), call -> popMany(call, 2), onCounted);
         registry.addBlocking("bzpopmax", -3, SHRINK, Keys.ALL_BUT_LAST, call -> popAny(call, true), onAny);
         registry.addBlocking("bzpopmin", -3, SHRINK, Keys.ALL_BUT_LAST, call -> popAny(call, false), onAny);

@@ -3,8 +3,8 @@ package io.aitta.kv.redis.streams;
 import static io.aitta.kv.redis.RedisException.require;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.Blocking;
 import io.aitta.kv.redis.Arguments;
-import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
@@ -16,6 +16,7 @@ import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.ConsumerGroup.Member;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
+import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
@@ -30,7 +31,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** A call of XREAD or XREADGROUP. */
-final class StreamRead {
+public final class StreamRead {
 
     private final boolean isGroupRead;
     private final List<ByteString> streams;
@@ -276,5 +277,15 @@ final class StreamRead {
         }
         to.consumer.touch(to.millis, false);
         return entries;
+    }
+
+    /** XREAD or XREADGROUP for one of its streams. Their arguments end with all keys, and then all ids. */
+    public static RedisCommand ofStream(RedisCommand read, int streams, int position) {
+        int firstKey = read.getArgumentsCount() - 2 * streams;
+        return RedisCommand.newBuilder()
+                .addAllArguments(read.getArgumentsList().subList(0, firstKey))
+                .addArguments(read.getArguments(firstKey + position))
+                .addArguments(read.getArguments(firstKey + streams + position))
+                .build();
     }
 }

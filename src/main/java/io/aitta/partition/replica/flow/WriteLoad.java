@@ -4,6 +4,7 @@ import com.google.common.collect.EvictingQueue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
 import io.aitta.metrics.SlidingWindow;
 import io.aitta.topology.reconciler.PartitionUsage.HotSlot;
@@ -33,6 +34,7 @@ public final class WriteLoad {
 
     private record Sample(long atNanos, int slot) {}
 
+    private final CommandTable commands;
     private final SlidingWindow<Totals> window = new SlidingWindow<>();
     private final Queue<Sample> samples = EvictingQueue.create(MAX_SAMPLES);
 
@@ -45,6 +47,10 @@ public final class WriteLoad {
     @GuardedBy("this")
     private long sampledPeriod = Long.MIN_VALUE;
 
+    public WriteLoad(CommandTable commands) {
+        this.commands = commands;
+    }
+
     public synchronized void worked(long nanos) {
         busyNanos += nanos;
     }
@@ -54,7 +60,7 @@ public final class WriteLoad {
         writes += operations.size();
         if (endNanos / SAMPLE_NANOS != sampledPeriod && !operations.isEmpty()) {
             sampledPeriod = endNanos / SAMPLE_NANOS;
-            Operations.firstKeyOf(operations.get(ThreadLocalRandom.current().nextInt(operations.size())))
+            Operations.firstKeyOf(operations.get(ThreadLocalRandom.current().nextInt(operations.size())), commands)
                     .map(ByteString::toByteArray)
                     .ifPresent(key -> samples.add(new Sample(endNanos, KeyHash.slotOf(key))));
         }

@@ -3,6 +3,7 @@ package io.aitta.partition.replica.flow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.topology.reconciler.PartitionUsage;
 import java.util.List;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class WriteLoadTest {
     private static final long MS = 1_000_000;
 
-    private final WriteLoad load = new WriteLoad();
+    private final WriteLoad load = new WriteLoad(DataCommands.TABLE);
     private long now;
 
     @Test

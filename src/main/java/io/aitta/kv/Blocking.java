@@ -1,11 +1,10 @@
-package io.aitta.kv.redis;
+package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 
 /**
  * What a blocking command waits for. The implementation of such a command makes a single attempt, as it would inside
@@ -21,25 +20,5 @@ public record Blocking(long timeoutMillis, List<ByteString> keys, ValueType type
     /** Whether a reply shows that an attempt has found nothing. */
     public static boolean isNil(RedisReply reply) {
         return reply.getKind() == RedisReply.Kind.NIL || reply.getKind() == RedisReply.Kind.NIL_ARRAY;
-    }
-
-    /**
-     * Returns a function that reads from a blocking pop's arguments what the pop waits for.
-     *
-     * @param timeoutPosition the position of the timeout, which is in seconds; -1 for the last argument
-     */
-    public static Function<Arguments, Optional<Blocking>> on(Keys keys, int timeoutPosition, ValueType type) {
-        return call -> {
-            var seconds = call.bytes(Math.floorMod(timeoutPosition, call.size()));
-            double millis = Math.ceil(1000 * Numbers.score(seconds, "ERR timeout is not a float or out of range"));
-            if (millis < 0 || millis > Long.MAX_VALUE / 2.0) {
-                throw new RedisException(millis < 0 ? "ERR timeout is negative" : "ERR timeout is out of range");
-            }
-            return Optional.of(new Blocking(
-                    (long) millis,
-                    keys.positions(call).stream().map(call::bytes).toList(),
-                    type,
-                    Optional.of(ByteString.EMPTY)));
-        };
     }
 }

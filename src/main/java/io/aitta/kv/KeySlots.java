@@ -1,10 +1,8 @@
-package io.aitta.api;
+package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.DataCommands;
-import io.aitta.proto.record.v1.RedisCommand;
 import java.util.List;
 
 /**
@@ -19,15 +17,8 @@ public final class KeySlots {
     /**
      * The smallest range that contains the slots of all keys. A partition owns consecutive slots, so it has all the keys
      * exactly if it owns this range. A request without keys has slot 0.
-     *
-     * @param commands the request's Redis commands, some of which use keys that they do not name
      */
-    public static SlotRange of(List<ByteString> keys, List<RedisCommand> commands) {
-        for (var command : commands) {
-            if (DataCommands.usesAnySlot(command)) {
-                return SlotRange.ALL;
-            }
-        }
+    public static SlotRange of(List<ByteString> keys) {
         int first = Integer.MAX_VALUE;
         int last = 0;
         for (var key : keys) {

@@ -26,7 +26,7 @@ public interface Deferral {
         }
 
         @Override
-        public BooleanSupplier loadInBackground(byte[] operation) {
+        public BooleanSupplier prefetch(byte[] operation) {
             return () -> true;
         }
     };
@@ -56,7 +56,7 @@ public interface Deferral {
      *
      * @return a check that returns true once the loading has finished
      */
-    BooleanSupplier loadInBackground(byte[] operation);
+    BooleanSupplier prefetch(byte[] operation);
 
     /**
      * Packs a connection number and the permission to defer into the tag of an operation.

@@ -83,7 +83,7 @@ public final class Evaluator {
      *     {@link Deduplicator#isInOrder}. Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
-     * @param loading the positions of the operations whose rows are still being loaded, which are deferred without an
+     * @param prefetching the positions of the operations whose rows are still being loaded, which are deferred without an
      *     attempt
      * @param deadlines for each operation, when its client stops waiting, in nanoseconds on the clock of
      *     {@link EvaluatorSettings#timeLimit}. Empty if unknown. Only a table's coordinator uses the deadlines
@@ -92,11 +92,11 @@ public final class Evaluator {
             @Nullable SessionStamp stamp,
             List<byte[]> operations,
             List<Integer> tags,
-            Set<Integer> loading,
+            Set<Integer> prefetching,
             List<Long> deadlines) {
         public Request(
-                @Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags, Set<Integer> loading) {
-            this(stamp, operations, tags, loading, List.of());
+                @Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags, Set<Integer> prefetching) {
+            this(stamp, operations, tags, prefetching, List.of());
         }
 
         public Request(@Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {

@@ -39,7 +39,7 @@ final class ExpiryDebt {
     /**
      * If a removal of expired keys still misses rows after this many background loads in a row, it waits for the disk.
      */
-    private static final int MAX_REMOVAL_LOADS = 2;
+    private static final int MAX_REMOVAL_PREFETCHES = 2;
 
     /** Which operations of requests an entry accepts. */
     enum Admission {
@@ -65,12 +65,12 @@ final class ExpiryDebt {
     private boolean isWriterWaiting;
 
     /**
-     * How many background loads were started for the next removal of expired keys. {@link #isRemovalLoaded} tells
+     * How many background loads were started for the next removal of expired keys. {@link #isRemovalPrefetched} tells
      * whether the last load has finished.
      */
-    private int removalLoads;
+    private int removalPrefetches;
 
-    private BooleanSupplier isRemovalLoaded = () -> true;
+    private BooleanSupplier isRemovalPrefetched = () -> true;
 
     ExpiryDebt(Deferral deferral) {
         this.deferral = deferral;
@@ -107,7 +107,7 @@ final class ExpiryDebt {
     }
 
     private boolean isRemovalDue() {
-        return owedRemovals >= MAX_OWED_REMOVALS || owedRemovals >= MIN_REMOVALS && isRemovalLoaded.getAsBoolean();
+        return owedRemovals >= MAX_OWED_REMOVALS || owedRemovals >= MIN_REMOVALS && isRemovalPrefetched.getAsBoolean();
     }
 
     private void removeExpired(EntryBuilder entry) {
@@ -115,17 +115,18 @@ final class ExpiryDebt {
         var removal = Operation.newBuilder()
                 .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(limit))
                 .build();
-        var execution = entry.execute(removal, removalLoads < MAX_REMOVAL_LOADS && owedRemovals < MAX_OWED_REMOVALS);
+        var execution =
+                entry.execute(removal, removalPrefetches < MAX_REMOVAL_PREFETCHES && owedRemovals < MAX_OWED_REMOVALS);
         if (execution instanceof Delayed delayed) {
             if (delayed.reason() == WriteDelay.COLD_ROWS) {
-                removalLoads++;
+                removalPrefetches++;
                 // Load the rows for a removal of the maximum size, because the debt keeps growing while they are
                 // loaded.
-                isRemovalLoaded = deferral.loadInBackground(Operations.removeExpired(MAX_REMOVALS));
+                isRemovalPrefetched = deferral.prefetch(Operations.removeExpired(MAX_REMOVALS));
             }
             return;
         }
-        removalLoads = 0;
+        removalPrefetches = 0;
         if (!(execution instanceof Execution.Completed ran)) {
             Invariant.checkKind(execution, execution instanceof Execution.Failed);
             // A removal that fails must not block the writers for ever.

@@ -102,8 +102,10 @@ public final class RequestCursor {
      */
     public @Nullable Delayed deferral() {
         var ofEarlier = deferredConnections.isEmpty() ? null : deferredConnections.get(Deferral.connectionOf(tag()));
-        var loading = request().loading();
-        return ofEarlier == null && !loading.isEmpty() && loading.contains(position()) ? Delayed.COLD_ROWS : ofEarlier;
+        var prefetching = request().prefetching();
+        return ofEarlier == null && !prefetching.isEmpty() && prefetching.contains(position())
+                ? Delayed.COLD_ROWS
+                : ofEarlier;
     }
 
     /** Ends the current operation. Returns its outcome, or the delay with which the entry ends before the operation. */

@@ -16,14 +16,14 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * The events that this node has seen during the time of its {@link LoadHistory}, which the dashboard's charts mark. Events of one kind
+ * The events that this node has seen during the time of its {@link TrafficHistory}, which the dashboard's charts mark. Events of one kind
  * within five seconds share an entry, so 4,000 elections take one or a few, and the log never has more than 720. Reports have ages
  * instead of timestamps, so the nodes' clocks need not agree. Thread-safe.
  */
 public final class EventLog {
-    private static final long MERGE_MILLIS = LoadHistory.INTERVAL.toMillis();
-    private static final long MAX_AGE_MILLIS = LoadHistory.MAX_SAMPLES * MERGE_MILLIS;
-    private static final int MAX_ENTRIES = LoadHistory.MAX_SAMPLES * 4; // four kinds
+    private static final long MERGE_MILLIS = TrafficHistory.INTERVAL.toMillis();
+    private static final long MAX_AGE_MILLIS = TrafficHistory.MAX_SAMPLES * MERGE_MILLIS;
+    private static final int MAX_ENTRIES = TrafficHistory.MAX_SAMPLES * 4; // four kinds
 
     private record Entry(long atNanos, ClusterEvent.Builder event) {}
 

@@ -170,7 +170,7 @@ final class SampledMeters {
                 "aitta.store.disk.slow",
                 "1 while requests that miss the caches are set aside, because reads wait for the disk",
                 sample -> cold.isDiskSlow() ? 1 : 0);
-        counter("aitta.store.cold.loads", "Times that requests were set aside", sample -> cold.loads());
+        counter("aitta.store.cold.loads", "Times that requests were set aside", sample -> cold.prefetches());
         var threads = cold.threads();
         gauge("aitta.store.io.running", "I/O threads that are working", sample -> threads.running());
         gauge("aitta.store.io.limit", "The most disk reads in flight", sample -> threads.limit());

@@ -26,7 +26,7 @@ class DeferralTest implements Deferral {
     }
 
     @Override
-    public BooleanSupplier loadInBackground(byte[] operation) {
+    public BooleanSupplier prefetch(byte[] operation) {
         loads++;
         isLoaded = false;
         return () -> isLoaded;
@@ -76,7 +76,7 @@ class DeferralTest implements Deferral {
                     }
 
                     @Override
-                    public BooleanSupplier loadInBackground(byte[] operation) {
+                    public BooleanSupplier prefetch(byte[] operation) {
                         return () -> true;
                     }
                 })

@@ -105,7 +105,7 @@ class TimeLimitTest {
             }
 
             @Override
-            public BooleanSupplier loadInBackground(byte[] operation) {
+            public BooleanSupplier prefetch(byte[] operation) {
                 return () -> true;
             }
 

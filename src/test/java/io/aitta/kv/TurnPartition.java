@@ -114,7 +114,7 @@ final class TurnPartition {
             }
 
             @Override
-            public BooleanSupplier loadInBackground(byte[] operation) {
+            public BooleanSupplier prefetch(byte[] operation) {
                 return () -> true;
             }
         };

@@ -3,7 +3,7 @@ package io.aitta.api.admin;
 import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
 import io.aitta.metrics.Latency;
-import io.aitta.metrics.LoadHistory;
+import io.aitta.metrics.TrafficHistory;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.TableTraffic;
@@ -123,9 +123,9 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
      * of the result combines each node's sample that is nearest in time.
      */
     static List<LoadSample> history(Map<NodeId, List<NodeSample>> byNode) {
-        long step = LoadHistory.INTERVAL.toMillis();
+        long step = TrafficHistory.INTERVAL.toMillis();
         var history = new ArrayList<LoadSample>();
-        for (long age = LoadHistory.MAX_SAMPLES * step; age > 0; age -= step) {
+        for (long age = TrafficHistory.MAX_SAMPLES * step; age > 0; age -= step) {
             var combined = LoadSample.newBuilder().setAgeMillis(age);
             var counted = new ArrayList<TableTraffic>();
             byNode.forEach((node, samples) -> nearest(samples, combined.getAgeMillis(), step)

@@ -10,10 +10,10 @@ import io.aitta.common.round.RoundExecutor;
 import io.aitta.config.CborMessage;
 import io.aitta.config.SettingsReport;
 import io.aitta.kv.space.AffectedTurns;
-import io.aitta.metrics.LoadHistory;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.ProcessResources;
 import io.aitta.metrics.TopLists;
+import io.aitta.metrics.TrafficHistory;
 import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LocalReplicas;
@@ -160,11 +160,11 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private final NodeId self;
     private final LocalReplicas replicas;
     private final ActorRef<ReplicaDigester.Command> digester;
-    private final LoadMeter load = new LoadMeter();
+    private final TrafficMeter trafficMeter = new TrafficMeter();
     private final UsageMeter usage;
     private final DiskUsageMeter diskUsage;
     private final TrafficWindow traffic = new TrafficWindow();
-    private final LoadHistory history = new LoadHistory();
+    private final TrafficHistory history = new TrafficHistory();
 
     public static Behavior<Command> create(Parts node) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new NodeAgent(context, timers, node)));
@@ -209,7 +209,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private Behavior<Command> onSample() {
         long now = System.nanoTime();
-        load.sample(
+        trafficMeter.sample(
                 now,
                 node.counters().writesOrdered().sum(),
                 node.counters().readsServed().sum());
@@ -221,7 +221,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .table(first.table())
                 .filter(table -> table.partition(0).equals(first))
                 .isPresent());
-        if (load.isKnown()) {
+        if (trafficMeter.isKnown()) {
             history.sample(now, () -> NodeSample.newBuilder()
                     .setTraffic(traffic.total())
                     .setMaxLag(node.metrics().replicas().maxLag())
@@ -233,7 +233,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private ProcessUsage.Builder cpuAndMemory() {
         return ProcessUsage.newBuilder()
-                .setCpuCores(load.cpuCores())
+                .setCpuCores(trafficMeter.cpuCores())
                 .setResidentBytes(ProcessResources.residentBytes());
     }
 
@@ -406,8 +406,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                         .setHeapLiveBytes(node.metrics().liveHeap().bytes())
                         .addAllHeapShares(heapShares()))
                 .addAllCertificates(node.certificates().get())
-                .setKeysReadPerSecond(load.readsPerSecond())
-                .setOperationsPerSecond(load.writesPerSecond())
+                .setKeysReadPerSecond(trafficMeter.readsPerSecond())
+                .setOperationsPerSecond(trafficMeter.writesPerSecond())
                 .setUptimeMillis(ManagementFactory.getRuntimeMXBean().getUptime());
         try {
             status.setStoreBytes(node.store().sizeBytes());

@@ -81,7 +81,7 @@ public final class UsageMeter {
 
     /** Samples the load of the replicas and the CPUs. Call it about once a second. */
     void sample(long nowNanos) {
-        replicas.all().forEach(replica -> replica.load().tick(nowNanos));
+        replicas.all().forEach(replica -> replica.traffic().tick(nowNanos));
         if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
             double load = system.getCpuLoad();
             // An unknown load is negative or NaN.
@@ -117,7 +117,7 @@ public final class UsageMeter {
                 .ifPresent(topology -> new CrossPartitionReports(metrics.crossPartition(), topology).addTo(report));
         long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
         double busyThreads = replicas.all().stream()
-                .mapToDouble(replica -> replica.load().busy())
+                .mapToDouble(replica -> replica.traffic().busy())
                 .sum();
         return report.setBytesAboveReserve(bytesAboveReserve.getAsLong())
                 .setStoredBytes(stored)
@@ -156,9 +156,9 @@ public final class UsageMeter {
                 .setLastSlot(slots.last())
                 .setBytes(bytes)
                 .setLargestBucketBytes(needsBuckets ? store.largestBucketBytes(replica.id()) : 0)
-                .setBusy(replica.load().busy());
+                .setBusy(replica.traffic().busy());
         // The load of a coordinator does not depend on where its keys are.
-        replica.load().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
+        replica.traffic().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
                 .setSlot(hot.slot())
                 .setPercent(hot.percent()));
         return usage.build();

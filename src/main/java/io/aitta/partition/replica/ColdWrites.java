@@ -10,7 +10,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads.Priority;
-import io.aitta.partition.replica.cold.LoadTime;
+import io.aitta.partition.replica.cold.PrefetchTime;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.storage.rocksdb.StoreException;
 import java.nio.ByteBuffer;
@@ -50,10 +50,10 @@ final class ColdWrites implements Deferral {
     private static final class Requested implements Trial {
         final byte[] operation;
         private final Trial trial;
-        private final LoadTime time;
+        private final PrefetchTime time;
         private volatile boolean isFinished;
 
-        Requested(byte[] operation, Trial trial, LoadTime time) {
+        Requested(byte[] operation, Trial trial, PrefetchTime time) {
             this.operation = operation;
             this.trial = trial;
             this.time = time;
@@ -69,7 +69,7 @@ final class ColdWrites implements Deferral {
             isFinished = true;
         }
 
-        boolean isLoading() {
+        boolean isPrefetching() {
             return !isFinished && !time.isUp();
         }
     }
@@ -79,10 +79,10 @@ final class ColdWrites implements Deferral {
     private final TimeLimit timeLimit;
 
     /** The operations that each connection last had deferred. The I/O thread that finishes the last one removes them. */
-    private final Map<Connection, List<Requested>> loads = new ConcurrentHashMap<>();
+    private final Map<Connection, List<Requested>> prefetches = new ConcurrentHashMap<>();
 
     /** Whether the last {@link #prepareSessions} has started a load. */
-    private boolean hasLoadedSessions;
+    private boolean hasPrefetchedSessions;
 
     ColdWrites(LocalReplica local, ColdReads coldReads, TimeLimit timeLimit) {
         this.local = local;
@@ -110,28 +110,32 @@ final class ColdWrites implements Deferral {
     }
 
     @Override
-    public BooleanSupplier loadInBackground(byte[] operation) {
+    public BooleanSupplier prefetch(byte[] operation) {
         var hasEnded = new AtomicBoolean();
         var trials = List.of(trialOf(operation, local.trials()));
-        coldReads.load(
-                local.rowSource(), trials, priorityOf(operation), LoadTime.within(timeLimit), () -> hasEnded.set(true));
+        coldReads.prefetch(
+                local.rowSource(),
+                trials,
+                priorityOf(operation),
+                PrefetchTime.within(timeLimit),
+                () -> hasEnded.set(true));
         return hasEnded::get;
     }
 
     /** The positions of the operations in a batch that were sent again while their rows are still being loaded. */
-    Set<Integer> stillLoading(Replica.Write write) {
-        if (loads.isEmpty()) {
+    Set<Integer> stillPrefetching(Replica.Write write) {
+        if (prefetches.isEmpty()) {
             return Set.of();
         }
         var positions = new HashSet<Integer>();
         var byConnection = new HashMap<Connection, Map<ByteBuffer, Requested>>();
         for (int i = 0; i < write.tags().size(); i++) {
             var connection = connectionOf(write, i);
-            if (loads.containsKey(connection)) {
+            if (prefetches.containsKey(connection)) {
                 var requested = byConnection
                         .computeIfAbsent(connection, this::requestedBy)
                         .get(ByteBuffer.wrap(write.operations().get(i)));
-                if (requested != null && requested.isLoading()) {
+                if (requested != null && requested.isPrefetching()) {
                     positions.add(i);
                 }
             }
@@ -147,19 +151,20 @@ final class ColdWrites implements Deferral {
 
     private Map<ByteBuffer, Requested> requestedBy(Connection connection) {
         var byOperation = new HashMap<ByteBuffer, Requested>();
-        loads.getOrDefault(connection, List.of())
+        prefetches
+                .getOrDefault(connection, List.of())
                 .forEach(each -> byOperation.put(ByteBuffer.wrap(each.operation), each));
         return byOperation;
     }
 
     /**
-     * Loads the rows of a batch's deferred operations, and sends {@link Replica.Loaded} to the lane for each connection
+     * Loads the rows of a batch's deferred operations, and sends {@link Replica.Notice} to the lane for each connection
      * whose rows are loaded.
      *
      * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the batch
-     * @param stillLoading what {@link #stillLoading} has returned for the evaluation
+     * @param stillPrefetching what {@link #stillPrefetching} has returned for the evaluation
      */
-    void loadDeferred(Replica.Write write, List<byte[]> outcomes, Set<Integer> stillLoading) {
+    void prefetchDeferred(Replica.Write write, List<byte[]> outcomes, Set<Integer> stillPrefetching) {
         var byConnection = new LinkedHashMap<Connection, List<Integer>>();
         for (int i = 0; i < Math.min(outcomes.size(), write.tags().size()); i++) {
             if (Deferral.isDeferred(outcomes.get(i))) {
@@ -168,14 +173,15 @@ final class ColdWrites implements Deferral {
                         .add(i);
             }
         }
-        byConnection.forEach((connection, positions) -> load(connection, write, positions, stillLoading));
+        byConnection.forEach((connection, positions) -> prefetch(connection, write, positions, stillPrefetching));
     }
 
     /** Starts a load for those of a connection's deferred operations that have none yet. */
-    private void load(Connection connection, Replica.Write write, List<Integer> positions, Set<Integer> stillLoading) {
+    private void prefetch(
+            Connection connection, Replica.Write write, List<Integer> positions, Set<Integer> stillPrefetching) {
         var known = requestedBy(connection);
         var factory = local.trials();
-        var time = LoadTime.within(timeLimit);
+        var time = PrefetchTime.within(timeLimit);
         var all = new ArrayList<Requested>(positions.size());
         var added = new ArrayList<Requested>(positions.size());
         for (int position : positions) {
@@ -183,20 +189,20 @@ final class ColdWrites implements Deferral {
             var requested = known.isEmpty() ? null : known.get(ByteBuffer.wrap(operation));
             if (requested != null) {
                 all.add(requested);
-            } else if (!stillLoading.contains(position)) {
+            } else if (!stillPrefetching.contains(position)) {
                 added.add(new Requested(operation, trialOf(operation, factory), time));
             }
             // In the remaining case, the operation's load completed during the evaluation, and notifies the lane
             // itself.
         }
         all.addAll(added);
-        loads.compute(connection, (same, old) -> unlessFinished(all));
+        prefetches.compute(connection, (same, old) -> unlessFinished(all));
         if (!added.isEmpty()) {
             var lane = write.replyTo();
-            coldReads.load(local.rowSource(), List.copyOf(added), priorityOf(added.get(0).operation), time, () -> {
+            coldReads.prefetch(local.rowSource(), List.copyOf(added), priorityOf(added.get(0).operation), time, () -> {
                 added.forEach(Requested::onFinished);
-                if (loads.computeIfPresent(connection, (same, current) -> unlessFinished(current)) == null) {
-                    afterIndexerLag(() -> lane.tell(new Replica.Loaded(local.id(), connection.number())));
+                if (prefetches.computeIfPresent(connection, (same, current) -> unlessFinished(current)) == null) {
+                    afterIndexerLag(() -> lane.tell(new Replica.Notice(local.id(), connection.number())));
                 }
             });
         }
@@ -232,12 +238,12 @@ final class ColdWrites implements Deferral {
      * loaded. Otherwise starts to load them, and the replica's queue holds its writes until that load has ended.
      */
     boolean prepareSessions() {
-        hasLoadedSessions = !hasLoadedSessions && !areSessionsCached();
-        if (hasLoadedSessions) {
-            local.isLoadingSessions = true;
-            coldReads.executor(Priority.REQUEST).execute(this::loadSessions);
+        hasPrefetchedSessions = !hasPrefetchedSessions && !areSessionsCached();
+        if (hasPrefetchedSessions) {
+            local.isPrefetchingSessions = true;
+            coldReads.executor(Priority.REQUEST).execute(this::prefetchSessions);
         }
-        return !hasLoadedSessions;
+        return !hasPrefetchedSessions;
     }
 
     private boolean areSessionsCached() {
@@ -248,14 +254,14 @@ final class ColdWrites implements Deferral {
         }
     }
 
-    private void loadSessions() {
+    private void prefetchSessions() {
         try {
             readSessions();
         } catch (StoreException failure) {
             // The evaluator reads the sessions itself, and reports the failure.
             LOG.debug("The sessions of {} were not loaded", local.id(), failure);
         } finally {
-            local.isLoadingSessions = false;
+            local.isPrefetchingSessions = false;
             local.actor().tell(Replica.Signal.NEXT_BATCH);
         }
     }

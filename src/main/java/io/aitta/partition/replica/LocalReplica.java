@@ -13,8 +13,8 @@ import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WriteLimit;
-import io.aitta.partition.replica.flow.WriteLoad;
 import io.aitta.partition.replica.flow.WriteThrottle;
+import io.aitta.partition.replica.flow.WriteTraffic;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
@@ -62,7 +62,7 @@ public final class LocalReplica implements SnapshotSource {
     private final Supplier<ClusterFacts> cluster;
     private final Runnable onSnapshotSent;
     private final ReplicaGauges gauges = new ReplicaGauges();
-    private final WriteLoad load = new WriteLoad();
+    private final WriteTraffic traffic = new WriteTraffic();
     private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
     private final WriteLimit writeLimit = new WriteLimit();
     private final AppendCoalescer appends = new AppendCoalescer();
@@ -84,7 +84,7 @@ public final class LocalReplica implements SnapshotSource {
     final LearnerLags learnerLags = new LearnerLags();
 
     /** Whether writes must wait until {@link ColdWrites} has loaded the write sessions. */
-    volatile boolean isLoadingSessions;
+    volatile boolean isPrefetchingSessions;
     /** Whether reads wait in the {@link ReadQueue} for the release of a lock, so that the coordinator must yield. */
     volatile boolean readsWaitAtLock;
 
@@ -177,8 +177,8 @@ public final class LocalReplica implements SnapshotSource {
         return gauges;
     }
 
-    public WriteLoad load() {
-        return load;
+    public WriteTraffic traffic() {
+        return traffic;
     }
 
     // ---- the actors ---------------------------------------------------------------------------------------------
@@ -392,7 +392,7 @@ public final class LocalReplica implements SnapshotSource {
         return cluster.get().tablesAnnouncingExpired().contains(id.table());
     }
 
-    /** This replica, for {@link ColdReads#load}. */
+    /** This replica, for {@link ColdReads#prefetch}. */
     ColdReads.Source rowSource() {
         return new ColdReads.Source(id, store, stalls);
     }

@@ -141,8 +141,8 @@ class PartitionProposer implements Proposer {
         }
         var requests = new ArrayList<Evaluator.Request>(batches.size());
         for (var write : batches) {
-            var loading = coldWrites.stillLoading(write);
-            requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), loading));
+            var prefetching = coldWrites.stillPrefetching(write);
+            requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), prefetching));
         }
         var result = current.evaluateAtMicros(requests, local.nowMicros(), context.limits.batchBytes(), mostOperations);
         var operations = new ArrayList<byte[]>();
@@ -156,14 +156,14 @@ class PartitionProposer implements Proposer {
                     noteLockWait(write);
                 }
             }
-            coldWrites.loadDeferred(write, outcomes, requests.get(position).loading());
+            coldWrites.prefetchDeferred(write, outcomes, requests.get(position).prefetching());
         }
         recall(result.recalled(), current);
         var proposal = context.proposalOf(batches, result);
         result.deliveries().forEach((lane, outcome) -> proposal.writes()
                 .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
         polls.keySet().removeIf(lane -> !current.hasLane(lane));
-        local.load().evaluated(operations, beginNanos, System.nanoTime());
+        local.traffic().evaluated(operations, beginNanos, System.nanoTime());
         return proposal;
     }
 
@@ -180,7 +180,7 @@ class PartitionProposer implements Proposer {
         for (var connection : connections) {
             var lane = lanesAtLock.get(connection.lane());
             if (lane != null) {
-                lane.tell(new Replica.Loaded(local.id(), connection.number()));
+                lane.tell(new Replica.Notice(local.id(), connection.number()));
             }
         }
         if (!current.holdsLocks()) {

@@ -126,7 +126,7 @@ final class RaftEffects {
                 applyToStore(entry);
                 return null;
             });
-            local.load().worked(System.nanoTime() - beginNanos);
+            local.traffic().worked(System.nanoTime() - beginNanos);
             inFlight.applied(index, entry.term());
         }
         if (!owned.equals(local.slots())) {

@@ -10,7 +10,7 @@ import io.aitta.kv.space.WrongPartition;
 import io.aitta.metrics.TransactionMetrics;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads;
-import io.aitta.partition.replica.cold.LoadTime;
+import io.aitta.partition.replica.cold.PrefetchTime;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -66,7 +66,7 @@ final class ReadQueue {
     private LockedKeys triedLocks = LockedKeys.NONE;
 
     /** The number of reads whose rows the I/O threads are loading. */
-    private final AtomicInteger loading = new AtomicInteger();
+    private final AtomicInteger prefetching = new AtomicInteger();
 
     ReadQueue(
             LocalReplica local,
@@ -284,17 +284,17 @@ final class ReadQueue {
      * serves the read, and waits for the disk if a row is still missing.
      */
     private void setAside(Replica.Read read, Query.Keys keys, ReadLevel level) {
-        if (loading.get() >= limits.queuedReads()) {
+        if (prefetching.get() >= limits.queuedReads()) {
             read.reject(
                     ErrorReason.OVERLOADED,
                     "partition " + local.id() + " has " + limits.queuedReads() + " reads waiting for the disk");
             return;
         }
-        loading.incrementAndGet();
+        prefetching.incrementAndGet();
         var trials = local.trials().ofReads(keys.gets());
-        var time = LoadTime.until(read.deadlineNanos(), local::nowNanos);
-        coldReads.load(local.rowSource(), trials, IoThreads.Priority.REQUEST, time, () -> {
-            loading.decrementAndGet();
+        var time = PrefetchTime.until(read.deadlineNanos(), local::nowNanos);
+        coldReads.prefetch(local.rowSource(), trials, IoThreads.Priority.REQUEST, time, () -> {
+            prefetching.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
             } else if (!rejectingFailures(read, () -> sendIfPresent(read, readUnlessLocked(keys, level)))) {

@@ -276,7 +276,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * The operations of a connection that were set aside may be sent again: their rows have been loaded, or their keys
      * unlocked. It may arrive before their {@link Written}.
      */
-    public record Loaded(PartitionId partition, int connection) implements Response {
+    public record Notice(PartitionId partition, int connection) implements Response {
         /** Always 0, because this message is a notification and not the response to a request. */
         @Override
         public long correlation() {

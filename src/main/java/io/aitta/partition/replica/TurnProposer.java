@@ -169,7 +169,7 @@ final class TurnProposer implements Proposer {
                 attempt.run(transport);
                 return System.nanoTime() - beginNanos;
             });
-            resume(sender, () -> local.load().worked(nanos));
+            resume(sender, () -> local.traffic().worked(nanos));
         });
     }
 
@@ -185,14 +185,14 @@ final class TurnProposer implements Proposer {
     private void proceed(Coordinator current) {
         long beginNanos = System.nanoTime();
         var messages = local.callStore(() -> current.proceed(attempt -> launch(current, attempt)));
-        local.load().worked(System.nanoTime() - beginNanos);
+        local.traffic().worked(System.nanoTime() - beginNanos);
         messages.forEach(message ->
                 transport.send(message).thenAccept(response -> resume(current, () -> current.onResponse(response))));
         if (current.isEvaluated()) {
             proposeAgain();
         }
         if (current.takeRecovery()) {
-            setAside.forEach(connection -> connection.lane.tell(new Replica.Loaded(local.id(), connection.number)));
+            setAside.forEach(connection -> connection.lane.tell(new Replica.Notice(local.id(), connection.number)));
             setAside.clear();
         }
         if (current.isBusy()) {

@@ -186,7 +186,7 @@ final class WaitingRequests {
         if (proposing != null || !mayProposeNext(status)) {
             return WriteDelay.LOG_BUSY;
         }
-        if (local.isLoadingSessions) {
+        if (local.isPrefetchingSessions) {
             return WriteDelay.COLD_SESSIONS;
         }
         return clock.isSure() ? null : WriteDelay.CLOCK_UNSURE;

@@ -371,19 +371,19 @@ final class Lane {
     }
 
     private void awaitNotices(List<SetAside> writes, LaneBatch batch) {
-        var loading = new HashSet<QueuedWrite.Call>();
+        var prefetching = new HashSet<QueuedWrite.Call>();
         for (var aside : Lists.reverse(writes)) {
             var write = aside.write();
             write.onSetAside(aside.delay());
             requeueUnwritten(write, aside.delay());
-            if (write.waitsForLongLoad() && write.call.policy.getsOvertime()) {
-                loading.add(write.call);
+            if (write.waitsForLongPrefetch() && write.call.policy.getsOvertime()) {
+                prefetching.add(write.call);
             }
         }
-        if (!loading.isEmpty()) {
+        if (!prefetching.isEmpty()) {
             long now = table.node.clock.nanos();
             for (var write : queue) {
-                if (loading.contains(write.call)) {
+                if (prefetching.contains(write.call)) {
                     write.renewDeadline(now);
                 }
             }

@@ -135,7 +135,7 @@ final class Lanes {
     }
 
     /** Reports that a partition's primary has loaded the rows of a connection's deferred writes. */
-    void loaded(PartitionId partition, int connection) {
+    void onNotice(PartitionId partition, int connection) {
         var table = tables.get(partition.sibling(0));
         if (table != null) {
             table.change(() -> table.lane(partition.partition()).onNotice(connection));

@@ -93,7 +93,7 @@ public final class PartitionRouter implements PartitionAccess {
         this.bulkReads = bulkReads;
         var threads = new RouterThreads(system, this::sweep);
         chooser = new ReplicaChooser(self, replicas, stalls, roundTrips, placements, health);
-        sender = new RequestSender(self, replicas, clock, chooser, refs, threads, this::onLoaded);
+        sender = new RequestSender(self, replicas, clock, chooser, refs, threads, this::onNotice);
         lanes = new Lanes(
                 self,
                 clock,
@@ -119,8 +119,8 @@ public final class PartitionRouter implements PartitionAccess {
         sender.lost(node, "the connection to node " + node + " was lost while it had the write");
     }
 
-    private void onLoaded(Replica.Loaded loaded) {
-        lanes.loaded(loaded.partition(), loaded.connection());
+    private void onNotice(Replica.Notice notice) {
+        lanes.onNotice(notice.partition(), notice.connection());
     }
 
     private void sweep() {

@@ -223,7 +223,7 @@ class QueuedWrite extends OpenWrites.Link {
     }
 
     /** Whether the primary has deferred this write beyond the usual number of times, because a load takes seconds. */
-    boolean waitsForLongLoad() {
+    boolean waitsForLongPrefetch() {
         return deferrals > MAX_DEFERRALS;
     }
 

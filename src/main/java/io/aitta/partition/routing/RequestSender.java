@@ -50,7 +50,7 @@ final class RequestSender implements Requester {
     private final ReplicaChooser chooser;
     private final ReplicaRefs refs;
     private final RouterThreads threads;
-    private final Consumer<Replica.Loaded> onLoaded;
+    private final Consumer<Replica.Notice> onNotice;
 
     /**
      * The requests that were sent and have no response yet, by correlation id. Only the thread that removes a request may complete
@@ -67,14 +67,14 @@ final class RequestSender implements Requester {
             ReplicaChooser chooser,
             ReplicaRefs refs,
             RouterThreads threads,
-            Consumer<Replica.Loaded> onLoaded) {
+            Consumer<Replica.Notice> onNotice) {
         this.self = self;
         this.replicas = replicas;
         this.clock = clock;
         this.chooser = chooser;
         this.refs = refs;
         this.threads = threads;
-        this.onLoaded = onLoaded;
+        this.onNotice = onNotice;
     }
 
     // ---- requests ----------------------------------------------------------------------------------------------
@@ -169,8 +169,8 @@ final class RequestSender implements Requester {
     /** Runs on an event loop of the transport, or inside a replica of this node. */
     @Override
     public void tell(Replica.Response response) {
-        if (response instanceof Replica.Loaded loaded) {
-            threads.execute(() -> onLoaded.accept(loaded));
+        if (response instanceof Replica.Notice notice) {
+            threads.execute(() -> onNotice.accept(notice));
             return;
         }
         var request = waiting.remove(response.correlation());

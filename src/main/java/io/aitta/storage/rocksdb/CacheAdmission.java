@@ -9,7 +9,7 @@ import com.google.common.primitives.Longs;
  * requests wait, which pays only if the row is read often. Two misses prove nothing, because applications often read a
  * key and then write it.
  *
- * <p>A <em>range</em> needs a {@link RangeLoad}. A load costs about as much as ten short reads of RocksDB,
+ * <p>A <em>range</em> needs a {@link RangeFill}. A load costs about as much as ten short reads of RocksDB,
  * and is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads
  * with credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A frequently read place, such as
  * the head of a queue, then earns its own loads, while reads at random places cause few loads.
@@ -22,13 +22,13 @@ class CacheAdmission {
     private static final int COUNTERS = 4_096;
     private static final int MISS_CREDIT = 1;
     private static final int HIT_CREDIT = 8;
-    private static final int LOAD_COST = 64;
+    private static final int FILL_COST = 64;
 
     /**
      * The cap on a collection's credit. It is enough to load all cached ranges of the collection again right after a
      * write-back.
      */
-    private static final int MAX_CREDIT = 8 * LOAD_COST;
+    private static final int MAX_CREDIT = 8 * FILL_COST;
 
     private static final int ROWS_AHEAD = 64;
 
@@ -99,8 +99,8 @@ class CacheAdmission {
     boolean admitsRange(RowCache.Key collection) {
         int counter = counterOf(collection);
         int credit = credits[counter] + MISS_CREDIT;
-        boolean isAdmitted = credit >= LOAD_COST;
-        credits[counter] = isAdmitted ? credit - LOAD_COST : credit;
+        boolean isAdmitted = credit >= FILL_COST;
+        credits[counter] = isAdmitted ? credit - FILL_COST : credit;
         return isAdmitted;
     }
 

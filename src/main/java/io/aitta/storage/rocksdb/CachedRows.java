@@ -358,7 +358,7 @@ class CachedRows {
      * Reads a row into the caches, for a request that waits for it, so the row need not be hot. By rule 3 of the class
      * comment, the row is not cached if it may have changed in RocksDB during the read.
      */
-    final void load(byte[] key) {
+    final void prefetch(byte[] key) {
         var at = state;
         if (find(at, key) == null) {
             keep(at, new Key(id, key), fetch(at.active.applyState().getDataId(), key));
@@ -428,9 +428,9 @@ class CachedRows {
             return stored.countingTombstones(
                     () -> stored.visit(uncached.from(), uncached.to(), reverse, visitor), tombstones);
         }
-        var load = new RangeLoad(stored, collection, cache.admission.rowsAhead());
-        boolean isStopped = stored.countingTombstones(() -> load.visit(uncached, reverse, visitor), tombstones);
-        load.result().ifPresent(loaded -> keep(at, key, loaded));
+        var fill = new RangeFill(stored, collection, cache.admission.rowsAhead());
+        boolean isStopped = stored.countingTombstones(() -> fill.visit(uncached, reverse, visitor), tombstones);
+        fill.result().ifPresent(filled -> keep(at, key, filled));
         return isStopped;
     }
 
@@ -456,13 +456,13 @@ class CachedRows {
      * Caches a range, unless the generation has changed since the read began. The range would then be outdated or, if
      * it was read without a snapshot, could contain rows of a later generation.
      */
-    private void keep(State at, Key collection, CleanRange loaded) {
+    private void keep(State at, Key collection, CleanRange filled) {
         cache.clean
                 .asMap()
                 .compute(
                         collection,
                         (same, old) ->
-                                isCurrent(at.generation) ? validRanges(at, old).plus(loaded) : old);
+                                isCurrent(at.generation) ? validRanges(at, old).plus(filled) : old);
     }
 
     /** As {@link #find}, and counts the hit or miss. */

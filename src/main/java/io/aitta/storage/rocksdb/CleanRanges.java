@@ -16,10 +16,10 @@ record CleanRanges(long generation, List<CleanRange> ranges) implements RowCache
     private static final int MAX_RANGES = 8;
 
     /** Adds a range, and drops the oldest one if there are too many. */
-    CleanRanges plus(CleanRange loaded) {
+    CleanRanges plus(CleanRange filled) {
         return new CleanRanges(
                 generation,
-                Stream.concat(Stream.of(loaded), ranges.stream())
+                Stream.concat(Stream.of(filled), ranges.stream())
                         .limit(MAX_RANGES)
                         .toList());
     }

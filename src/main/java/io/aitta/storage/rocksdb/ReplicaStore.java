@@ -51,7 +51,7 @@ public interface ReplicaStore {
     }
 
     /** Prefetches a row into the caches, which may evict it at any time. This never changes the result of a read. */
-    default void load(byte[] rowKey) {}
+    default void prefetch(byte[] rowKey) {}
 
     /**
      * Sets the slots that the partition had before its first entry. Without this call, the partition has all slots.

@@ -125,8 +125,8 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public void load(byte[] rowKey) {
-        cached.load(rowKey);
+    public void prefetch(byte[] rowKey) {
+        cached.prefetch(rowKey);
     }
 
     @Override

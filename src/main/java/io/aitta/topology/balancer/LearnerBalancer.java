@@ -21,16 +21,17 @@ import java.util.TreeMap;
 final class LearnerBalancer {
     private final PlanNodes nodes;
     private final ReplicaRepair repair;
-    private final TableLoad load;
+    private final ReplicaCounts replicaCounts;
     /** By node: the partitions whose learner on that node can move. */
     private final Map<Integer, List<ProjectedPartition>> movable = new TreeMap<>();
 
     private final Set<PartitionId> taken = new HashSet<>();
 
-    LearnerBalancer(List<ProjectedPartition> projections, PlanNodes nodes, ReplicaRepair repair, TableLoad load) {
+    LearnerBalancer(
+            List<ProjectedPartition> projections, PlanNodes nodes, ReplicaRepair repair, ReplicaCounts replicaCounts) {
         this.nodes = nodes;
         this.repair = repair;
-        this.load = load;
+        this.replicaCounts = replicaCounts;
         for (ProjectedPartition projected : projections) {
             if (!projected.isMoving() && projected.hasMajority()) {
                 projected.learners().stream().filter(nodes::isUp).forEach(node -> movable.computeIfAbsent(
@@ -44,7 +45,7 @@ final class LearnerBalancer {
         var moves = new ArrayList<PlannedMove>();
         for (Optional<PlannedMove> next = next(); next.isPresent(); next = next()) {
             moves.add(next.get());
-            load.apply(next.get());
+            replicaCounts.apply(next.get());
         }
         return moves;
     }
@@ -52,7 +53,7 @@ final class LearnerBalancer {
     private Optional<PlannedMove> next() {
         return movable.keySet().stream()
                 .sorted(Comparator.<Integer, Boolean>comparing(node -> nodes.weight(node) > 0)
-                        .thenComparing(load::mostLoadedFirst))
+                        .thenComparing(replicaCounts::fullestFirst))
                 .flatMap(from -> moveFrom(from).stream())
                 .findFirst();
     }
@@ -62,7 +63,7 @@ final class LearnerBalancer {
             Optional<Integer> to = taken.contains(projected.id())
                     ? Optional.empty()
                     : repair.nodeForLearner(projected, List.of(), projected.learnerGroupOf(from));
-            if (to.filter(node -> load.improvesBalance(node, from)).isPresent()) {
+            if (to.filter(node -> replicaCounts.improvesBalance(node, from)).isPresent()) {
                 taken.add(projected.id());
                 return Optional.of(repair.replaceLearner(projected, from, to.get(), MOVE_CAUSE_BALANCE));
             }

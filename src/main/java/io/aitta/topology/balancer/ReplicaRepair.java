@@ -32,7 +32,7 @@ import java.util.function.IntPredicate;
  * unless an administrator has set this number. Two voters are never reduced to one, because then a single disk failure
  * could lose the topology.
  */
-record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
+record ReplicaRepair(TableInfo table, PlanNodes nodes, ReplicaCounts replicaCounts) {
     /**
      * @param projected a partition without a move in progress
      * @param target the nodes that should have the partition's voters when the table is balanced. They are preferred if
@@ -193,7 +193,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 node -> allowed.test(node) && (!projected.isHeldBy(node) || projected.hasSpareLearnerOn(node)));
         return free >= 0
                 ? free
-                : load.bestFor(projected, leaving, node -> allowed.test(node) && isPromotable(projected, node));
+                : replicaCounts.bestFor(
+                        projected, leaving, node -> allowed.test(node) && isPromotable(projected, node));
     }
 
     private boolean isPromotable(ProjectedPartition projected, int node) {
@@ -207,12 +208,12 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
     private int freeNode(ProjectedPartition projected, List<Integer> target, int leaving, IntPredicate isFree) {
         int named = leaving < 0 ? -1 : nodes.replacementOf(leaving);
         int replacement = named >= 0 && isFree.test(named) ? named : -1;
-        int best = load.bestFor(projected, leaving, isFree.and(target::contains));
+        int best = replicaCounts.bestFor(projected, leaving, isFree.and(target::contains));
         if (best >= 0) {
             boolean both = target.contains(replacement) && canGet(projected, replacement);
             return both ? replacement : best;
         }
-        best = load.bestFor(projected, leaving, isFree);
+        best = replicaCounts.bestFor(projected, leaving, isFree);
         boolean asGood = replacement >= 0
                 && canGet(projected, replacement)
                 && projected.votersIn(nodes.zoneOf(replacement), leaving)
@@ -246,7 +247,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .thenComparing(node -> nodes.weight(node) > 0)
                 .thenComparing(node -> target.isEmpty() || target.contains(node))
                 .thenComparing(node -> -projected.votersIn(nodes.zoneOf(node), -1))
-                .thenComparing(load::mostLoadedFirst)
+                .thenComparing(replicaCounts::fullestFirst)
                 .thenComparing(node -> -projected.voters().indexOf(node));
         return projected.voters().stream()
                 .filter(projected::canSpare)
@@ -311,13 +312,13 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .filter(learner -> projected.isSurplus(learner) && !awaitsPromotion(projected, learner))
                 .min(Comparator.<Integer, Boolean>comparing(node -> !nodes.isDraining(node))
                         .thenComparing(node -> nodes.weight(node) > 0)
-                        .thenComparing(load::mostLoadedFirst))
+                        .thenComparing(replicaCounts::fullestFirst))
                 .map(learner -> remove(projected, learner, MOVE_CAUSE_EXCESS));
     }
 
     /** The best node in a zone or region for a learner. Excludes nodes that get a voter in the target placement. */
     Optional<Integer> nodeForLearner(ProjectedPartition projected, List<Integer> target, String group) {
-        int best = load.bestFor(
+        int best = replicaCounts.bestFor(
                 projected,
                 -1,
                 node -> !projected.isHeldBy(node)

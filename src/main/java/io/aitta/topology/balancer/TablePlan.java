@@ -90,8 +90,8 @@ final class TablePlan {
 
     /** Plans at most one move for each partition of the table. Must be called only once. */
     void planMoves() {
-        var load = new TableLoad(nodes, projections);
-        var repair = new ReplicaRepair(table, nodes, load);
+        var replicaCounts = new ReplicaCounts(nodes, projections);
+        var repair = new ReplicaRepair(table, nodes, replicaCounts);
         Optional<VoterBalancer> balance =
                 balancing ? Optional.of(new VoterBalancer(shares(), projections, nodes)) : Optional.empty();
         settled = true;
@@ -108,12 +108,12 @@ final class TablePlan {
                     .map(move -> repair.inPlace(projected, move))
                     .ifPresent(move -> {
                         moves.add(move);
-                        load.apply(move);
+                        replicaCounts.apply(move);
                         carry(projected, move);
                     });
         }
         if (balancing && isQuiet()) {
-            moves.addAll(new LearnerBalancer(projections, nodes, repair, load).moves());
+            moves.addAll(new LearnerBalancer(projections, nodes, repair, replicaCounts).moves());
         }
     }
 

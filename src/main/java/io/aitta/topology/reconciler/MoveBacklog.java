@@ -202,13 +202,13 @@ final class MoveBacklog {
         Topology topology = now.topology();
         NodeUptimes times = now.times();
         var budget = new DiskBudget(now.capacity(), topology);
-        var load = new HashMap<NodeId, Integer>();
+        var movesPerNode = new HashMap<NodeId, Integer>();
         int active = 0;
         for (Move move : topology.moves().inProgress()) {
             if (topology.partition(move.partition()).filter(times::isMajorityUp).isPresent()) {
                 active++;
-                count(load, move.to().stream().toList());
-                count(load, move.from().filter(times::isUp).stream().toList());
+                count(movesPerNode, move.to().stream().toList());
+                count(movesPerNode, move.from().filter(times::isUp).stream().toList());
             }
         }
         boolean doRepairsWait = waiting.stream().anyMatch(move -> move.cause() == MOVE_CAUSE_REPAIR);
@@ -217,19 +217,19 @@ final class MoveBacklog {
             var nodes = new ArrayList<>(planned.to().stream().toList());
             planned.from().filter(times::isUp).ifPresent(nodes::add);
             boolean hasCapacity = active + begun.size() < settings.maxMoves()
-                    && nodes.stream().allMatch(node -> load.getOrDefault(node, 0) < settings.maxMovesPerNode());
+                    && nodes.stream().allMatch(node -> movesPerNode.getOrDefault(node, 0) < settings.maxMovesPerNode());
             boolean mustWait = doRepairsWait && planned.cause() == MOVE_CAUSE_BALANCE;
             if (hasCapacity && !mustWait && canBegin(planned, topology, times) && budget.fits(planned)) {
                 begun.add(planned);
                 budget.reserve(planned);
-                count(load, nodes);
+                count(movesPerNode, nodes);
             }
         }
         return begun;
     }
 
-    private static void count(Map<NodeId, Integer> load, List<NodeId> nodes) {
-        nodes.forEach(node -> load.merge(node, 1, Integer::sum));
+    private static void count(Map<NodeId, Integer> movesPerNode, List<NodeId> nodes) {
+        nodes.forEach(node -> movesPerNode.merge(node, 1, Integer::sum));
     }
 
     private static boolean canBegin(PlannedMove planned, Topology topology, NodeUptimes times) {

@@ -106,13 +106,13 @@ final class LanePrimary {
         }
 
         @Override
-        public BooleanSupplier loadInBackground(byte[] operation) {
+        public BooleanSupplier prefetch(byte[] operation) {
             return () -> true;
         }
     }
 
-    /** As {@code ColdWrites.loadDeferred}. */
-    private void loadDeferred(Evaluated batch) {
+    /** As {@code ColdWrites.prefetchDeferred}. */
+    private void prefetchDeferred(Evaluated batch) {
         IntStream.range(0, batch.outcomes.size())
                 .filter(i -> Deferral.isDeferred(batch.outcomes.get(i)))
                 .map(i -> Deferral.connectionOf(batch.received.attempt.tags().get(i)))
@@ -156,7 +156,7 @@ final class LanePrimary {
         for (var outcomes : result.responses()) {
             var batch = new Evaluated(queue.remove(0), outcomes);
             entry.batches.add(batch);
-            loadDeferred(batch);
+            prefetchDeferred(batch);
             if (isWronglyComplete(batch)) {
                 var stamp = batch.received.attempt.stamp();
                 wronglyComplete.put(stamp.getClientId(), stamp.getSequence());

@@ -160,7 +160,7 @@ final class LaneWorld {
         if (!happens(0.05)) {
             Stream.concat(nodes.stream(), workerNodes.stream())
                     .filter(other -> other.name.equals(node) && !other.isDead())
-                    .forEach(other -> other.lanes.loaded(partition, connection));
+                    .forEach(other -> other.lanes.onNotice(partition, connection));
         }
     }
 

@@ -394,7 +394,7 @@ final class CacheWorld implements AutoCloseable {
         for (String key : keysOf(partition)) {
             for (String loaded : List.of(key, "h{" + key + "}")) {
                 cleanRows.invalidateAll();
-                store.replica(partition).load(RowLayout.value(Writes.utf8(loaded)));
+                store.replica(partition).prefetch(RowLayout.value(Writes.utf8(loaded)));
                 step = Step.WRITE;
                 checkReads(partition);
             }

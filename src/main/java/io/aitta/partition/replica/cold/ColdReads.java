@@ -15,7 +15,7 @@ import java.util.function.Supplier;
 
 /**
  * Keeps the threads that serve all clients from waiting for the disk. They run each request {@link #withoutWaiting}. A
- * request that misses the caches is set aside, {@link IoThreads} {@link #load} its rows, and the request runs again.
+ * request that misses the caches is set aside, {@link IoThreads} {@link #prefetch} its rows, and the request runs again.
  * The design follows the swap threads of Redis-on-Rocks and Garnet's pending operations.
  *
  * <p>Loading is only a prefetch. It fills the caches, and the request then reads as it always does. The last attempt
@@ -33,7 +33,7 @@ public class ColdReads {
 
     private final DiskLatency disk;
     private final IoThreads threads;
-    private final LongAdder loads = new LongAdder();
+    private final LongAdder prefetches = new LongAdder();
     private final WorkMemory memory = WorkMemory.strict(HeapShare.LARGE_WRITES.bytes());
 
     /** @param ioThreads the maximum number of concurrent disk reads; at least 1 */
@@ -66,10 +66,11 @@ public class ColdReads {
      * @param time no more rows are loaded when this time is up
      * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
      */
-    public final void load(Source replica, List<Trial> trials, Priority priority, LoadTime time, Runnable then) {
-        loads.increment();
+    public final void prefetch(
+            Source replica, List<Trial> trials, Priority priority, PrefetchTime time, Runnable then) {
+        prefetches.increment();
         // One load may use all threads, because it can stand for the reads of many connections.
-        new RowLoad(replica, disk, executor(priority), threads.limit(), time, memory.claim(), then).start(trials);
+        new RowPrefetch(replica, disk, executor(priority), threads.limit(), time, memory.claim(), then).start(trials);
     }
 
     /**
@@ -87,7 +88,7 @@ public class ColdReads {
     /**
      * How often requests were set aside since the node was started. Requests whose rows are loaded together count once.
      */
-    public final long loads() {
-        return loads.sum();
+    public final long prefetches() {
+        return prefetches.sum();
     }
 }

@@ -3,7 +3,7 @@
  *
  * <p>No replica waits for a slow disk to serve a request. A read that misses the caches leaves its {@code ReadQueue}
  * for the {@code IoThreads}, and the I/O thread that loads its last row serves it. A write that misses the caches is
- * deferred, and waits in its lane while {@code ColdWrites} has its rows loaded. {@code RowLoad} finds and loads the rows
+ * deferred, and waits in its lane while {@code ColdWrites} has its rows loaded. {@code RowPrefetch} finds and loads the rows
  * of both.
  */
 package io.aitta.partition.replica.cold;

@@ -39,10 +39,10 @@ final class ResponseCodec {
                     .setIndex(values.index())
                     .setStrong(values.strong())
                     .addAllOutcomes(values.outcomes()));
-        } else if (response instanceof Replica.Loaded loaded) {
+        } else if (response instanceof Replica.Notice notice) {
             return encoded.setLoaded(ReplicaResponse.Loaded.newBuilder()
-                    .setPartition(PartitionNames.encode(loaded.partition()))
-                    .setConnection(loaded.connection()));
+                    .setPartition(PartitionNames.encode(notice.partition()))
+                    .setConnection(notice.connection()));
         } else if (response instanceof Replica.ReadResult result) {
             return encoded.setResult(encodeResult(result.reply())
                     .setCorrelation(result.correlation())
@@ -57,7 +57,7 @@ final class ResponseCodec {
         return switch (response.getKindCase()) {
             case WRITTEN -> decode(response.getWritten());
             case LOADED ->
-                new Replica.Loaded(
+                new Replica.Notice(
                         PartitionNames.decode(response.getLoaded().getPartition()),
                         response.getLoaded().getConnection());
             case SETTLED -> decode(response.getSettled());

@@ -67,7 +67,7 @@ class ColdReadsTest extends LiveGroup {
         var keys = keys("k", 5 * ATTEMPTS);
         writeCold(keys.stream().map(key -> Commands.write("set", key, VALUE)).toList());
         await(send(1, Commands.write("set", "blind", 1)));
-        assertThat(coldReads.loads()).as("the loads of a blind SET").isZero();
+        assertThat(coldReads.prefetches()).as("the loads of a blind SET").isZero();
 
         for (int attempt = 1; ; attempt++) {
             await(send(2, Commands.write("set", "hot", 0)));
@@ -130,7 +130,7 @@ class ColdReadsTest extends LiveGroup {
         var reply = loadUntil(send(1, Commands.write(Commands.request(eval.build()))));
 
         assertThat(reply.getRedis().getInteger()).isEqualTo(20L * VALUE.length());
-        assertThat(coldReads.loads()).isPositive();
+        assertThat(coldReads.prefetches()).isPositive();
         assertThat(await(send(1, Commands.write("incr", "hot"))).getRedis().getInteger())
                 .isEqualTo(2);
     }
@@ -142,7 +142,7 @@ class ColdReadsTest extends LiveGroup {
 
         assertThat(await(send(1, Commands.write("del", "k7"))).getRedis().getInteger())
                 .isOne();
-        assertThat(coldReads.loads())
+        assertThat(coldReads.prefetches())
                 .as("at most one for each deferral of its lane")
                 .isBetween(1L, 2L);
     }
@@ -162,7 +162,7 @@ class ColdReadsTest extends LiveGroup {
         }
 
         assertThat(removed).isEqualTo(keys.size());
-        assertThat(coldReads.loads()).isPositive();
+        assertThat(coldReads.prefetches()).isPositive();
         assertThat(node.store.replica(P).rows().get(RowLayout.value(ByteString.copyFromUtf8("k3"))))
                 .isNull();
     }

@@ -224,7 +224,7 @@ class DiskWaitsTest extends LiveGroup {
         run(parse("mset cold 1 later 1"));
         makeAllRowsCold();
         run(parse("set hot 0"));
-        long loads = coldReads.loads();
+        long prefetches = coldReads.prefetches();
         var replica = node.replicas.get(P);
         long before = replica.appliedIndex();
 
@@ -239,7 +239,7 @@ class DiskWaitsTest extends LiveGroup {
         assertThat(loadUntil(cold).getRedis().getInteger()).isEqualTo(2);
         assertThat(loadUntil(later).getRedis().getInteger()).isEqualTo(2);
         assertThat(reads.forbidden()).isZero();
-        assertThat(coldReads.loads() - loads).as("one for each write").isEqualTo(2);
+        assertThat(coldReads.prefetches() - prefetches).as("one for each write").isEqualTo(2);
     }
 
     /** All threads of a Java client share a connection. */

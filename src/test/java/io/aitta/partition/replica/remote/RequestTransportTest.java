@@ -125,7 +125,7 @@ class RequestTransportTest {
         var slow = new WriteStages.SlowWrite("script 1a", ByteString.copyFromUtf8("k"), 7, 8);
         returns(new Replica.Written(9, 1, List.of(A), new WriteStages(1, 0, 20, 300, 4, slow), Map.of(0, 7L)));
         returns(VALUES);
-        returns(new Replica.Loaded(new PartitionId("cold", 2, 3), Integer.MAX_VALUE));
+        returns(new Replica.Notice(new PartitionId("cold", 2, 3), Integer.MAX_VALUE));
         var rejection = new Rejection(RejectionCause.STORE_UNREADABLE, "why");
         for (var reply : List.of(rejection, new WriteReply.Unknown(""))) {
             returns(new Replica.Settled(4, reply));

@@ -5,8 +5,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 
-/** How long a {@link RowLoad} may go on. Thread-safe. */
-public final class LoadTime {
+/** How long a {@link RowPrefetch} may go on. Thread-safe. */
+public final class PrefetchTime {
     private final LongSupplier clock;
 
     /** The deadline in nanoseconds, for a number of rows. */
@@ -14,23 +14,23 @@ public final class LoadTime {
 
     private final AtomicLong rows = new AtomicLong();
 
-    private LoadTime(LongSupplier clock, LongUnaryOperator deadline) {
+    private PrefetchTime(LongSupplier clock, LongUnaryOperator deadline) {
         this.clock = clock;
         this.deadline = deadline;
     }
 
     /** For a read, which is useless after its deadline. */
-    public static LoadTime until(long deadlineNanos, LongSupplier clock) {
-        return new LoadTime(clock, rows -> deadlineNanos);
+    public static PrefetchTime until(long deadlineNanos, LongSupplier clock) {
+        return new PrefetchTime(clock, rows -> deadlineNanos);
     }
 
     /**
      * For a write: its time limit from now on. A row that has to be loaded earns as much extra time as a row that a
      * script changes, so by default a load ends after 5 s plus 1 ms for each row, and after a minute at the latest.
      */
-    public static LoadTime within(TimeLimit limit) {
+    public static PrefetchTime within(TimeLimit limit) {
         long begunNanos = limit.clock().getAsLong();
-        return new LoadTime(limit.clock(), rows -> begunNanos + limit.nanos() + limit.earnedNanos(rows));
+        return new PrefetchTime(limit.clock(), rows -> begunNanos + limit.nanos() + limit.earnedNanos(rows));
     }
 
     void countRow() {

@@ -36,11 +36,11 @@ import org.slf4j.LoggerFactory;
  *       the next pass it reads twice as many rows from the disk itself as it has used so far, before it guesses again.
  * </ul>
  *
- * <p>The load ends when every trial has run to its end without a guess, or when the {@link LoadTime} is up. No thread
+ * <p>The load ends when every trial has run to its end without a guess, or when the {@link PrefetchTime} is up. No thread
  * waits for another: the thread that finishes a step last begins the next step.
  */
-final class RowLoad {
-    private static final Logger LOG = LoggerFactory.getLogger(RowLoad.class);
+final class RowPrefetch {
+    private static final Logger LOG = LoggerFactory.getLogger(RowPrefetch.class);
 
     /** Trials do not guess in this pass, so that a load ends even if other writes keep changing what it needs. */
     private static final int LAST_PASS = 16;
@@ -98,7 +98,7 @@ final class RowLoad {
     private final DiskLatency disk;
     private final Executor threads;
     private final int maxTasks;
-    private final LoadTime time;
+    private final PrefetchTime time;
     private final Runnable then;
 
     /** For each row key, or start of a range, the number of the pass that first asked for it. */
@@ -117,12 +117,12 @@ final class RowLoad {
      * @param maxTasks how many tasks the load may have queued or running, so that a large request does not starve the others
      * @param keyMemory an empty claim, which the load closes
      */
-    RowLoad(
+    RowPrefetch(
             ColdReads.Source replica,
             DiskLatency disk,
             Executor threads,
             int maxTasks,
-            LoadTime time,
+            PrefetchTime time,
             WorkMemory.Claim keyMemory,
             Runnable then) {
         this.replica = replica;
@@ -155,7 +155,7 @@ final class RowLoad {
                 end();
             }
         };
-        forEach(searches, run, () -> forEach(List.copyOf(missing), this::load, next));
+        forEach(searches, run, () -> forEach(List.copyOf(missing), this::prefetch, next));
     }
 
     /** Long trials continue in a group of their own, so that the others do not wait for their passes. */
@@ -177,7 +177,7 @@ final class RowLoad {
         then.run();
     }
 
-    private void load(Runnable read) {
+    private void prefetch(Runnable read) {
         try {
             replica.stalls().watch(() -> {
                 read.run();
@@ -189,7 +189,7 @@ final class RowLoad {
         }
     }
 
-    private void loadStartOf(byte[] from, byte[] to, boolean reverse) {
+    private void prefetchStartOf(byte[] from, byte[] to, boolean reverse) {
         var bytes = new AtomicInteger();
         store.rows().visit(from, to, reverse, (key, row) -> bytes.addAndGet(key.length + row.length) < RANGE_BYTES);
     }
@@ -277,12 +277,12 @@ final class RowLoad {
         @Override
         public byte @Nullable [] get(byte[] key) {
             reads++;
-            if (!wasLoaded(key) && !store.isInHeap(key)) {
-                if (guess(key, 0, () -> store.load(key))) {
+            if (!wasPrefetched(key) && !store.isInHeap(key)) {
+                if (guess(key, 0, () -> store.prefetch(key))) {
                     return null;
                 }
                 // An ordinary read would cache the row only if it is hot.
-                store.load(key);
+                store.prefetch(key);
             }
             return rows.get(key);
         }
@@ -292,13 +292,13 @@ final class RowLoad {
             reads++;
             byte[] start = reverse ? to : from;
             boolean isGuessed = ++ranges > UNCHECKED_RANGES
-                    && !wasLoaded(start)
+                    && !wasPrefetched(start)
                     && !isStartCached(from, to, reverse)
-                    && guess(start, to.length, () -> loadStartOf(from, to, reverse));
+                    && guess(start, to.length, () -> prefetchStartOf(from, to, reverse));
             return !isGuessed && rows.visit(from, to, reverse, visitor);
         }
 
-        private boolean wasLoaded(byte[] key) {
+        private boolean wasPrefetched(byte[] key) {
             return found.getOrDefault(ByteBuffer.wrap(key), pass) < pass;
         }
 

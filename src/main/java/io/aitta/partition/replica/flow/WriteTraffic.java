@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
  * How busy a replica's actor is, and whether one slot is the cause, so that a split would not help. Measuring is cheap: the actor does a few additions
  * for each log entry, and decodes ten randomly sampled operations a second. Thread-safe.
  */
-public final class WriteLoad {
+public final class WriteTraffic {
     private static final long SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final int MAX_SAMPLES = 64;

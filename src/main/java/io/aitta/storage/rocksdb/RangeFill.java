@@ -17,7 +17,7 @@ import java.util.function.BiPredicate;
  *       gap.
  * </ul>
  */
-final class RangeLoad {
+final class RangeFill {
     /**
      * The maximum size of a cached range: a few hundred typical elements. A longer visit continues in a further range,
      * or in RocksDB.
@@ -53,7 +53,7 @@ final class RangeLoad {
      * @param rowsAhead the most rows to read beyond the end of the visit; at least 1
      */
     @SuppressWarnings("NullAway.Init") // visit sets from and to.
-    RangeLoad(RocksRows stored, Range collection, int rowsAhead) {
+    RangeFill(RocksRows stored, Range collection, int rowsAhead) {
         this.stored = stored;
         this.collection = collection;
         this.rowsAhead = rowsAhead;

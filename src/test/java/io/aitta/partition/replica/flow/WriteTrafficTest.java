@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 
-class WriteLoadTest {
+class WriteTrafficTest {
     private static final long MS = 1_000_000;
 
-    private final WriteLoad load = new WriteLoad();
+    private final WriteTraffic load = new WriteTraffic();
     private long now;
 
     @Test

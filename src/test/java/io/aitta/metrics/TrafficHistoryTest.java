@@ -7,10 +7,10 @@ import io.aitta.proto.record.v1.NodeSample;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-class LoadHistoryTest {
+class TrafficHistoryTest {
     @Test
     void theHistoryKeepsOneSampleEveryFiveSecondsForFifteenMinutes() {
-        var history = new LoadHistory();
+        var history = new TrafficHistory();
         LongStream.rangeClosed(0, 3_600)
                 .forEach(second -> history.sample(
                         SECONDS.toNanos(second),

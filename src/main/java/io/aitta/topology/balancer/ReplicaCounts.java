@@ -7,11 +7,11 @@ import java.util.function.IntPredicate;
  * Counts a table's replicas on each node as they will be after the moves planned so far, and chooses the best node for
  * an additional replica.
  */
-final class TableLoad {
+final class ReplicaCounts {
     private final PlanNodes nodes;
     private final int[] replicas;
 
-    TableLoad(PlanNodes nodes, Iterable<ProjectedPartition> projections) {
+    ReplicaCounts(PlanNodes nodes, Iterable<ProjectedPartition> projections) {
         this.nodes = nodes;
         replicas = new int[nodes.count()];
         for (ProjectedPartition projected : projections) {
@@ -59,7 +59,7 @@ final class TableLoad {
 
     private boolean isBetter(ProjectedPartition projected, int node, int other) {
         boolean hasData = projected.isHeldBy(node);
-        return hasData != projected.isHeldBy(other) ? hasData : compareLoad(node, other, 1) < 0;
+        return hasData != projected.isHeldBy(other) ? hasData : compareFullness(node, other, 1) < 0;
     }
 
     /**
@@ -68,7 +68,7 @@ final class TableLoad {
      *
      * @return negative if {@code node} would be less loaded than {@code other}
      */
-    int compareLoad(int node, int other, int more) {
+    int compareFullness(int node, int other, int more) {
         int ofTable = Long.compare(
                 (long) (replicas[node] + more) * nodes.weight(other),
                 (long) (replicas[other] + more) * nodes.weight(node));
@@ -79,9 +79,9 @@ final class TableLoad {
                         (long) (nodes.carried(other) + more) * nodes.weight(node));
     }
 
-    /** Orders nodes by descending load; see {@link #compareLoad}. */
-    int mostLoadedFirst(int node, int other) {
-        return -compareLoad(node, other, 0);
+    /** Orders nodes by descending load; see {@link #compareFullness}. */
+    int fullestFirst(int node, int other) {
+        return -compareFullness(node, other, 0);
     }
 
     /** Whether moving a replica from {@code from} to {@code to} would balance the two better. */

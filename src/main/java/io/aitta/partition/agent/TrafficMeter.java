@@ -4,7 +4,7 @@ import io.aitta.metrics.ProcessResources;
 import io.aitta.metrics.SlidingWindow;
 
 /** The reads, writes and CPU time per second of a node over the last ten seconds. Not thread-safe. */
-final class LoadMeter {
+final class TrafficMeter {
     private record Totals(long writes, long reads, long cpuNanos) {}
 
     private final SlidingWindow<Totals> window = new SlidingWindow<>();

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** How the passes of a load make progress, and where they end. Time passes only if a trial says so. */
 @Tag("slow")
-class RowLoadTest {
+class RowPrefetchTest {
     private static final PartitionId P = new PartitionId("t", 1, 0);
 
     private final List<Integer> efforts = new ArrayList<>();
@@ -50,20 +50,20 @@ class RowLoadTest {
 
     @Test
     void aTrialThatRunsOutOfGuessesGetsMore() {
-        load(reading(30_000, row -> true));
+        prefetch(reading(30_000, row -> true));
         assertThat(replica.isInHeap(key(29_999))).isTrue();
         assertThat(efforts).containsExactly(1, 8, 8);
     }
 
     @Test
     void aTrialThatRunsOutOfTimeGetsMoreUntilItHasTheWholeLimit() {
-        load((rows, effort) -> Trial.End.OUT_OF_TIME);
+        prefetch((rows, effort) -> Trial.End.OUT_OF_TIME);
         assertThat(efforts).containsExactly(1, 8, Trial.FULL_EFFORT);
     }
 
     @Test
     void aChainTakesFewPasses() {
-        load(reading(10_000, row -> replica.isInHeap(key(row))));
+        prefetch(reading(10_000, row -> replica.isInHeap(key(row))));
         assertThat(replica.isInHeap(key(9_999))).isTrue();
         assertThat(efforts).hasSizeLessThan(10);
     }
@@ -71,7 +71,7 @@ class RowLoadTest {
     @Test
     void withoutMemoryForKeysATrialReadsItsRowsItself() {
         memory = WorkMemory.strict(0);
-        load(reading(30_000, row -> true));
+        prefetch(reading(30_000, row -> true));
         assertThat(replica.isInHeap(key(29_999))).isTrue();
     }
 
@@ -93,7 +93,7 @@ class RowLoadTest {
                 isLongOneLoaded.complete(replica.isInHeap(key(19_999)));
             }
         };
-        load(List.of(reading(20_000, row -> true), shortOne));
+        prefetch(List.of(reading(20_000, row -> true), shortOne));
         assertThat(isLongOneLoaded).isCompletedWithValue(false);
         assertThat(replica.isInHeap(key(19_999))).isTrue();
     }
@@ -102,7 +102,7 @@ class RowLoadTest {
     @Test
     void aLoadEndsWhenItsTimeIsUp() {
         int[] reached = {0};
-        load(reading(Integer.MAX_VALUE, row -> {
+        prefetch(reading(Integer.MAX_VALUE, row -> {
             nowNanos += row > reached[0] ? TimeUnit.MILLISECONDS.toNanos(2) : 0;
             reached[0] = Math.max(reached[0], row);
             return replica.isInHeap(key(row));
@@ -131,20 +131,20 @@ class RowLoadTest {
         return RowLayout.value(ByteString.copyFromUtf8("k" + row));
     }
 
-    private void load(Trial trial) {
-        load(List.of((rows, effort) -> {
+    private void prefetch(Trial trial) {
+        prefetch(List.of((rows, effort) -> {
             efforts.add(effort);
             return trial.run(rows, effort);
         }));
     }
 
-    private void load(List<Trial> trials) {
+    private void prefetch(List<Trial> trials) {
         var tasks = new ArrayDeque<Runnable>();
         var ended = new CompletableFuture<Boolean>();
         long usedBefore = memory.usedBytes();
         var source = new ColdReads.Source(P, replica, new StallDetector(() -> nowNanos));
-        var time = LoadTime.within(new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> nowNanos));
-        new RowLoad(source, new DiskLatency(), tasks::add, 16, time, memory.claim(), () -> ended.complete(true))
+        var time = PrefetchTime.within(new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> nowNanos));
+        new RowPrefetch(source, new DiskLatency(), tasks::add, 16, time, memory.claim(), () -> ended.complete(true))
                 .start(trials);
         while (!tasks.isEmpty()) {
             tasks.remove().run();

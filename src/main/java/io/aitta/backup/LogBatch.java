@@ -39,12 +39,13 @@ public final class LogBatch {
     private static final long LONGEST_READ_MILLIS = 60_000;
 
     /**
-     * A table that the log follows.
+     * A table whose changes the continuous backup copies to its log.
      *
      * @param definition the table's name, creation epoch and options, without files
-     * @param attachedIn the number of the batch since which the log has all changes of the table
-     * @param positions by partition, the binlog position after which its changes continue. Empty until the table has
-     *     been read successfully once
+     * @param attachedIn the number of the batch in which the backup began to copy the table's changes. From that batch
+     *     on, the log has all of them
+     * @param positions for each partition, the binlog position up to which its changes were copied. Empty until the
+     *     table has been read successfully once
      */
     public record LoggedTable(TableBackup definition, long attachedIn, Map<Integer, Position> positions) {
         public String name() {
@@ -55,12 +56,15 @@ public final class LogBatch {
     /**
      * A part of the log that lacks changes. Release 0.2.0 has stored only the times, so its batch numbers are 0.
      *
-     * @param lastBatch the last batch before the gap, by whose clock {@code fromMillis} is
+     * @param lastBatch the last batch before the gap. {@code fromMillis} is a time in that batch's {@link ClockPeriod}
      * @param nextBatch the batch from which the log is complete again
      * @param tables the affected tables; empty for all
      */
     public record Gap(long lastBatch, long fromMillis, long nextBatch, long toMillis, List<String> tables) {
-        /** Whether the gap had ended when a backup began, so that the gap does not separate it from later batches. */
+        /**
+         * Whether the gap had ended when a full or incremental backup began. If so, a restore can start from that
+         * backup and replay the log without meeting this gap.
+         */
         boolean precedes(Optional<BackupLog.LogPosition> backupStart, long startedMillis) {
             if (nextBatch == 0) {
                 return backupStart.isPresent() || toMillis <= startedMillis;
@@ -80,9 +84,9 @@ public final class LogBatch {
     /**
      * A jump of the cluster's clock, forward or backward, which begins a new {@link ClockPeriod}.
      *
-     * @param batch the first batch after the jump, whose {@code readMillis} is {@code toMillis}
-     * @param fromMillis the {@code readMillis} of the batch before
-     * @param behind the {@code behind} of the batch before
+     * @param batch the number of the first batch after the jump. {@code toMillis} is its {@link Header#readMillis}
+     * @param fromMillis the {@link Header#readMillis} of the last batch before the jump
+     * @param behind the {@link Header#behind} of the last batch before the jump
      */
     record ClockJump(long batch, long fromMillis, Map<String, Long> behind, long toMillis) {}
 
@@ -119,20 +123,21 @@ public final class LogBatch {
             int bytes) {}
 
     /**
-     * Describes a batch. To keep it small, it only has what has changed since the previous batch. The first batch of a
-     * group has a checkpoint and the tables, so a reader can start there.
+     * Describes a batch. To stay small, most headers leave out what has not changed since the previous batch. But the
+     * first batch of each group (see {@link BackupLog}) has a checkpoint and all tables, so a reader can start there.
      *
      * @param sequence the number of the batch, from 1
      * @param previous the {@link LogBatch#id} of the batch that this batch continues, or {@link LogBatch#NO_BATCH}
      * @param group the number of the first batch of this batch's group
      * @param groupMillis the {@code readMillis} of the group's first batch
-     * @param readMillis a time just before the batch was read. With this batch, the log has every write that was
-     *     acknowledged before that time, except in the tables that are behind
-     * @param doneMillis a time just after the batch was read, by the same clock. It has no later write
-     * @param steadyMillis a clock that never jumps, and stands still while no backup runs. It began as the cluster's
-     *     time, and measures the age of backups
-     * @param behind for each table whose binlogs could not be read to their end, the earlier time before which the log
-     *     has all its writes
+     * @param readMillis a time just before the batch's changes were read from the cluster. The log up to this batch has
+     *     every write that was acknowledged before that time, except in the tables that are {@code behind}
+     * @param doneMillis a time just after the changes were read, by the same clock. The batch has no write that was
+     *     made after that time
+     * @param steadyMillis the time on a clock that measures the age of backups. That clock starts at the cluster's time
+     *     with the first batch, but never jumps, and stands still while no continuous backup runs
+     * @param behind the tables whose binlogs could not be read to their end, each with the time that replaces
+     *     {@code readMillis} for it: the log has all writes to the table that were acknowledged before that time
      * @param topologyEpoch the epoch of the topology that the tables come from
      * @param bytesBefore the size of all earlier batches
      * @param tables all tables, with their binlog positions before this batch; empty if they follow from the previous
@@ -166,7 +171,10 @@ public final class LogBatch {
                     .orElseGet(() -> readMillis >= backup.restorableFromMillis());
         }
 
-        /** Whether no table continues an earlier batch. */
+        /**
+         * Whether the log resumes with this batch after a gap that affects all tables, so that no table's changes
+         * continue those of an earlier batch.
+         */
         public boolean endsGapOfAllTables() {
             return checkpoint.stream()
                     .flatMap(state -> state.gaps().stream())
@@ -282,12 +290,18 @@ public final class LogBatch {
         return header;
     }
 
-    /** Tells this batch from another one with the same number. Never {@link #NO_BATCH}. */
+    /**
+     * An id that distinguishes this batch from a batch that another writer has stored under the same number. It is
+     * derived from the checksum, and is never {@link #NO_BATCH}.
+     */
     long id() {
         return idOf(checksum);
     }
 
-    /** The {@link #id} of the batch whose first {@link #PREFIX_BYTES} are given; {@link #NO_BATCH} if they are fewer. */
+    /**
+     * Reads the {@link #id} of a batch from its first {@link #PREFIX_BYTES}; {@link #NO_BATCH} if the array is shorter
+     * than that.
+     */
     static long idIn(byte[] prefix) {
         return prefix.length < PREFIX_BYTES
                 ? NO_BATCH

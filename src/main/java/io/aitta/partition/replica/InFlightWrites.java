@@ -23,26 +23,39 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes that are in the binlog and not committed yet, by log index. Holds their outcomes until then, and ensures that
- * each write gets a response. Used only by the {@link ReplicaLog} actor, and by its parent {@link Replica} after that
- * actor has terminated.
+ * The writes that a primary has appended to its binlog, but that are not committed yet, by log index. This class holds
+ * back their outcomes until the commit, and ensures that each write gets a response, even if its entry is lost. Used
+ * only by the {@link ReplicaLog} actor, and by its parent {@link Replica} after that actor has terminated.
  */
 public final class InFlightWrites {
-    /** A response includes its {@link WriteStages} only if the write took at least this long, or there is an execution to report. */
+    /**
+     * A response includes its {@link WriteStages} only if the write took at least this long, or if its entry has
+     * execution times or a {@link SlowExecution} to report.
+     */
     private static final long REPORT_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    /** A write that runs for this long is named to the writes that wait for it. */
+    /**
+     * If a write runs for at least this long, the slow log reports it as the cause of the delay of the writes behind
+     * it.
+     */
     private static final long SLOW_EXECUTION_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /**
-     * The writes that have waited at their nodes arrive in later batches. Only their nodes know how long they have waited,
-     * so all writes are told about a slow execution for this long.
+     * How long after a slow execution all responses mention it. A write that the execution has delayed may have waited
+     * in its lane on another node, and arrives in a later batch. The primary cannot tell such a write from a new one,
+     * so the write's own node decides whether the execution explains the delay.
      */
     private static final long SLOW_REPORT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private static final int SHOWN_KEY_BYTES = 80;
 
-    /** @param endedNanos when its entry was proposed */
+    /**
+     * A write that ran for at least {@link #SLOW_EXECUTION_NANOS}.
+     *
+     * @param key the beginning of the write's first key
+     * @param nanos how long the write ran
+     * @param endedNanos when the write's entry was proposed, which is just after its execution
+     */
     private record SlowExecution(String operation, ByteString key, long nanos, long endedNanos) {}
 
     /**
@@ -64,7 +77,10 @@ public final class InFlightWrites {
     private final LongSupplier nanos;
     private final ReplicaMetrics metrics;
     private final TreeMap<LogIndex, Batch> batches = new TreeMap<>();
-    /** The writes that {@code RaftNode} is being asked to append to the log; empty most of the time. */
+    /**
+     * The writes of the entry that is being proposed to {@code RaftNode}. Empty from {@link #accepted} until the next
+     * proposal.
+     */
     private List<Evaluated> proposed = List.of();
 
     private List<Write> rest = List.of();
@@ -95,7 +111,8 @@ public final class InFlightWrites {
             slowest = null;
         }
         for (var timed : proposedTimes) {
-            // An earlier execution loses weight with its age, because fewer and fewer writes have waited for it.
+            // Only one slow execution is remembered. The remembered one counts with its duration minus its age, because
+            // the older it is, the fewer of the writes that it has delayed are still waiting.
             long toExceed = slowest == null ? 0 : slowest.nanos() - (proposedNanos - slowest.endedNanos());
             if (timed.nanos() >= Math.max(SLOW_EXECUTION_NANOS, toExceed)) {
                 var key = Operations.firstKeyOf(timed.operation()).orElse(ByteString.EMPTY);
@@ -141,15 +158,17 @@ public final class InFlightWrites {
             for (byte[] outcome : write.outcomes()) {
                 operations += WriteDelay.isSetAside(outcome) ? 0 : 1;
             }
-            // A FAST write that is rejected waits for the commit, so that the client sees the rejection.
+            // A FAST write is acknowledged now, before the commit. But that acknowledgement carries no outcomes, so a
+            // write with a rejected operation waits for the commit like any other.
             if (write.write().fast() && write.outcomes().stream().noneMatch(Operations::isRejection)) {
                 write.respond(index.value(), null, List.of());
             } else {
                 awaitingCommit.add(write);
             }
         }
-        // Entries that this primary appended here in an earlier term were overwritten. Another replica may still have
-        // and commit them, so the outcome of their writes is unknown.
+        // This replica may have appended entries from this index on as the primary of an earlier term, and another
+        // primary has overwritten them here. Some other replica may still have those entries and commit them, so the
+        // outcome of their writes is unknown.
         var cutOff = batches.tailMap(index, true);
         if (!cutOff.isEmpty()) {
             cutOff.values().forEach(batch -> respondUnknown(batch.writes(), "another primary took over"));
@@ -183,7 +202,10 @@ public final class InFlightWrites {
         }
     }
 
-    /** Rejects writes that can no longer be committed, because the entries of another primary have replaced them. */
+    /**
+     * Rejects the writes of {@code term} from index {@code from} on. Another primary's entry was committed at that
+     * index, so the entries of these writes can never be committed.
+     */
     private void rejectDisplaced(LogIndex from, Term term) {
         batches.tailMap(from, true).values().removeIf(batch -> {
             boolean same = batch.term().equals(term);
@@ -196,7 +218,11 @@ public final class InFlightWrites {
         });
     }
 
-    /** @return null if the write was too fast to report */
+    /**
+     * Measures the stages of a committed entry, and records them in the metrics.
+     *
+     * @return the stages for the responses; null if there is nothing to report: see {@link #REPORT_THRESHOLD_NANOS}
+     */
     private @Nullable WriteStages stages(Batch batch) {
         if (batch.writes().isEmpty()) {
             return null;
@@ -239,8 +265,9 @@ public final class InFlightWrites {
     }
 
     /**
-     * Whether no write would change a key if its entry were committed. That is the case at a sealed partition, so its
-     * writes need no unknown outcome when the switch removes the replica.
+     * Whether none of the writes in flight would change a key if its entry were committed. This is the case in a sealed
+     * partition. So when the switch of a load removes the replica, these writes can be rejected, and their clients can
+     * retry them, instead of getting an unknown outcome.
      */
     boolean areWithoutEffect() {
         return Stream.concat(proposed.stream(), batches.values().stream().flatMap(batch -> batch.writes().stream()))

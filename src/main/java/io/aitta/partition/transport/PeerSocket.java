@@ -27,49 +27,74 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One TCP connection between two nodes, as a stream of {@link PeerFrames} in each direction. Netty buffers at most one
- * chunk: a frame is taken from the {@link Owner} when the socket can send it, and is read when the owner has admitted it.
+ * One TCP connection between two nodes, as a stream of {@link PeerFrames} in each direction.
+ *
+ * <p>Both directions have backpressure, so that frames do not pile up in Netty's buffers. The socket asks its
+ * {@link Owner} for outgoing frames only when it can send them, and passes Netty one chunk at a time. It allocates the
+ * body of an incoming frame only after the owner has admitted the frame, and stops reading until then.
  *
  * <p>Confined to its event loop, except for {@link #flushSoon}.
  */
 final class PeerSocket extends ChannelDuplexHandler {
-    /** The most bytes in one system call, which also bounds the direct memory that the JDK keeps for each thread. */
+    /**
+     * The maximum size of one write to the socket. This also bounds the direct buffer that the JDK keeps for each
+     * thread.
+     */
     static final int CHUNK_BYTES = 64 << 10;
 
-    /** The protocol on a socket. Called on the event loop. An exception closes the socket. */
+    /**
+     * The protocol that runs on a socket. Its methods are called on the event loop. If one of them throws, the socket
+     * is closed.
+     */
     interface Owner {
         /** The other side has sent {@link PeerFrames#MAGIC}. */
         default void opened() {}
 
-        /** Checks a frame before its body is allocated. If it returns false, reading stops until {@link PeerSocket#decode}. */
+        /**
+         * Decides whether the body of an incoming frame may be allocated and read now.
+         *
+         * @return false to stop reading. The owner must then call {@link PeerSocket#decode} later, which asks again
+         */
         default boolean admit(Type type, int length) throws ProtocolException {
             throw new ProtocolException("it has sent an unexpected frame of type " + type);
         }
 
-        /** The admitted frame is complete: see {@link PeerSocket#takeBody}. */
+        /**
+         * Called when the body of an admitted frame has arrived completely. {@link PeerSocket#takeBody} returns the
+         * body.
+         */
         default void receive(Type type) throws IOException {}
 
-        /** The next frame to send, or no bytes. Less than a chunk of the earlier frames is still unsent. */
+        /**
+         * Returns the next frame to send; empty if there is none. Called only while less than one chunk is waiting to
+         * be sent.
+         */
         default ByteString nextFrame() throws IOException {
             return ByteString.EMPTY;
         }
 
-        /** Called once. After too long a silence, {@code why} is a {@link SocketTimeoutException}. */
+        /**
+         * Called once, when the socket has closed. If the peer was silent for too long, {@code why} is a
+         * {@link SocketTimeoutException}.
+         */
         void closed(Throwable why);
     }
 
     final Channel channel;
-    /** Null if this node has opened the connection. */
+    /** The peer's address if this node has accepted the connection; null if this node has opened it. */
     final @Nullable SocketAddress acceptedFrom;
 
     private Owner owner = why -> {};
     private boolean isClosed;
 
     private final ArrayDeque<ByteBuf> unread = new ArrayDeque<>();
-    /** The header of the current frame. At first it is limited to the magic number. */
+    /**
+     * Collects the header of the next frame. A connection begins with the magic number instead of a header, so the
+     * buffer's first limit is the size of that number.
+     */
     private final ByteBuffer header =
             ByteBuffer.allocate(PeerFrames.HEADER_BYTES).limit(PeerFrames.MAGIC.size());
-    /** Null until the current frame is admitted. */
+    /** Collects the body of the current frame; null until the owner has admitted the frame. */
     private @Nullable ByteBuffer body;
 
     private ByteString unsent = ByteString.EMPTY;
@@ -85,7 +110,11 @@ final class PeerSocket extends ChannelDuplexHandler {
         acceptedFrom = channel.remoteAddress();
     }
 
-    /** @param silenceMillis the socket is closed when it has waited this long for input; 0 means never */
+    /**
+     * Gives the socket a new owner, and restarts the read timeout.
+     *
+     * @param silenceMillis the socket is closed when it has waited this long for input; 0 for no timeout
+     */
     void passTo(Owner next, int silenceMillis) {
         owner = next;
         timeoutNanos = TimeUnit.MILLISECONDS.toNanos(silenceMillis);
@@ -93,7 +122,12 @@ final class PeerSocket extends ChannelDuplexHandler {
         checkSilence(waitingSinceNanos);
     }
 
-    /** Moves the socket to another loop, where {@code then} must give it an owner. The other side must be waiting. */
+    /**
+     * Moves the socket to another event loop. The socket has no owner during the move, so the peer must not send
+     * anything meanwhile.
+     *
+     * @param then runs on the new loop, and must give the socket an owner with {@link #passTo}
+     */
     void moveTo(RoundEventLoop loop, Runnable then) {
         passTo(why -> {}, 0);
         channel.deregister().addListener(left -> {
@@ -119,10 +153,11 @@ final class PeerSocket extends ChannelDuplexHandler {
             body = null;
             unsent = ByteString.EMPTY;
             if (channel.isOpen()) {
-                // Bypass the TLS handler, which would wait for a peer that does not read.
+                // Bypass the TLS handler. It would try to send its closing message first, and so wait for a peer that
+                // does not read.
                 channel.pipeline().firstContext().close();
             }
-            // Netty's message would put all that the other side has sent into the log.
+            // Replace Netty's exception, whose message would put all bytes that the peer has sent into the log.
             boolean isPlain = Throwables.getRootCause(why) instanceof NotSslRecordException;
             owner.closed(isPlain ? new ProtocolException("the other side does not use TLS") : why);
         }
@@ -147,7 +182,13 @@ final class PeerSocket extends ChannelDuplexHandler {
         context.read();
     }
 
-    /** @param nowNanos a time before the last poll, so that a pause of this process does not count as the peer's silence */
+    /**
+     * Closes the socket if the read timeout has passed, and otherwise schedules the next check. The timeout does not
+     * run while the owner has stopped the reading.
+     *
+     * @param nowNanos a time before the event loop last polled its sockets. After a pause of this process, such as a
+     *     garbage collection, the loop thus reads what has arrived meanwhile before the peer can count as silent
+     */
     private void checkSilence(long nowNanos) {
         timer.cancel(false);
         if (isClosed || timeoutNanos == 0) {
@@ -201,7 +242,10 @@ final class PeerSocket extends ChannelDuplexHandler {
         owner.opened();
     }
 
-    /** Returns whether the frame was complete. */
+    /**
+     * Reads what has arrived of the current frame's body. If the body is complete, passes the frame to the owner and
+     * returns true.
+     */
     private boolean readBody(Type type, int length) throws IOException {
         if (body == null) {
             boolean isAdmitted = owner.admit(type, length);
@@ -216,14 +260,17 @@ final class PeerSocket extends ChannelDuplexHandler {
         return true;
     }
 
-    /** The body of the frame that is being received. It is no argument, so that it is garbage as soon as it is parsed. */
+    /**
+     * Hands the body of the current frame over to the owner, during {@link Owner#receive}. If the body were an argument
+     * of that method, a large array would stay reachable until the method returns, and not only until it is parsed.
+     */
     byte[] takeBody() {
         byte[] taken = requireNonNull(body).array();
         body = null;
         return taken;
     }
 
-    /** Moves input to a buffer, and returns whether the buffer is full. */
+    /** Moves received bytes into a buffer, and returns whether the buffer is full. */
     private boolean fill(ByteBuffer target) {
         while (target.hasRemaining() && !unread.isEmpty()) {
             var input = unread.getFirst();
@@ -239,7 +286,7 @@ final class PeerSocket extends ChannelDuplexHandler {
 
     // ---- writing ------------------------------------------------------------------------------------------------
 
-    /** Sends bytes before the owner's next frame. */
+    /** Sends these bytes before any further frame of the owner. */
     void send(ByteString bytes) {
         unsent = unsent.concat(bytes);
         writeChunk();
@@ -284,7 +331,10 @@ final class PeerSocket extends ChannelDuplexHandler {
         }
     }
 
-    /** The next chunk is a new task, so that a long queue does not delay the loop's other sockets. */
+    /**
+     * Called when a chunk was written. The next chunk is sent by a new task, so that a long queue does not delay the
+     * loop's other sockets.
+     */
     private void written(@Nullable Throwable failure) {
         isWriting = false;
         if (failure == null) {

@@ -40,16 +40,21 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The streams and tables of a live import, and its progress file. Changes move in passes: one operation for each primary
- * and partition is in flight, while the next ones are collected. Not thread-safe.
+ * The state of a live import ({@code import --follow}): the Redis primaries whose replication streams it reads, the
+ * tables that it writes, and its progress file. Changes are sent in <em>passes</em>. A pass has one operation for each
+ * Redis primary and partition, and the next pass is collected while one is in flight. Not thread-safe.
  *
- * <p>The progress file may be behind the tables, which skip the changes that they have applied already. That suffices
- * for everything that follows from the streams alone. Any other decision changes the <em>plan</em>: it is saved with a
- * new generation before it takes effect, and each partition stores the generation. So an older copy of the file is
- * rejected, and a process that another one has replaced stops.
+ * <p>Each partition stores its position in the stream of each primary, or <em>source</em>, and skips the changes that
+ * it has applied already. So the progress file may lag behind the tables: a resumed import reads a part of the streams
+ * again, and makes the same decisions.
  *
- * <p>The import's own writes, such as the rows of snapshots, are a source of their own. Their positions are negative,
- * and consist of the generation and a counter. So a partition skips a late write of an earlier generation.
+ * <p>Some decisions do not follow from the streams alone, such as to stop following a primary, or to copy a key again.
+ * Such a decision changes the <em>plan</em>. Before it takes effect, it is saved in the progress file under a new
+ * <em>generation</em>, which every partition then stores too. The generation is a fencing token: if a process finds a
+ * later generation in a partition, its progress file is an old copy, or another process has taken over, and it stops.
+ *
+ * <p>The import's own writes, such as the rows of a Redis snapshot, count as one more source. Their positions are
+ * negative, and consist of the generation and a counter. So a partition skips a delayed write of an earlier generation.
  */
 final class ImportState implements Closeable {
     static final int MAX_OPERATIONS_AT_ONCE = 256;
@@ -57,16 +62,19 @@ final class ImportState implements Closeable {
     /** The approximate number of bytes that one pass reads from each primary. */
     static final int PASS_BYTES = 256 << 10;
 
-    /** This allows 69 billion rows in one generation, and 134 million generations. */
+    /**
+     * The width of the counter in the position of an own write. It allows 69 billion writes in one generation, and
+     * leaves space for 134 million generations.
+     */
     private static final int COUNTER_BITS = 36;
 
     private static final Duration SAVE_INTERVAL = Duration.ofMillis(200);
     private static final Set<String> FLUSHES = Set.of("FLUSHALL", "FLUSHDB");
 
     /**
-     * The content of the progress file, which is first written when all snapshots are loaded.
+     * The content of the progress file, which is first written when the snapshots of all primaries have been copied.
      *
-     * @param partitions by Redis database, the partitions of its table
+     * @param partitions for each Redis database, the partitions of its table
      * @param finished whether {@code --finish} has applied all changes, so that the tables only remain to be released
      */
     record Progress(
@@ -77,7 +85,10 @@ final class ImportState implements Closeable {
             long failed,
             boolean finished,
             Plan plan) {
-        /** The same progress for the tables of these databases, with partitions that are yet to be read. */
+        /**
+         * Returns a copy that has the tables of exactly these databases. Their partitions are unknown, and must be read
+         * from the cluster.
+         */
         Progress withTables(Set<Integer> databases) {
             var unknown = Maps.toMap(databases, database -> List.<FollowedTable.Partition>of());
             return new Progress(what, run, primaries, unknown, failed, finished, plan);
@@ -85,10 +96,11 @@ final class ImportState implements Closeable {
     }
 
     /**
-     * @param cluster whether the source is a Redis Cluster
-     * @param ownSource the source of the import's own writes
-     * @param nextSource the lowest source that was never used
-     * @param otherChanges the keys of snapshots, and the commands of primaries that are no longer followed
+     * @param cluster whether the import reads from a Redis Cluster
+     * @param ownSource the source number of the import's own writes
+     * @param nextSource the lowest source number that was never used
+     * @param otherChanges the number of applied changes that no current primary counts: the keys of snapshots, and the
+     *     commands of primaries that are no longer followed
      */
     record Plan(boolean cluster, long generation, int ownSource, int nextSource, long otherChanges) {}
 
@@ -159,7 +171,10 @@ final class ImportState implements Closeable {
         return new ImportResult(appliedChanges(), Math.max(0, appliedChanges() - failed), 0, failed, complete);
     }
 
-    /** Must be called before each link is opened, because a failover or CONFIG SET changes the effects. */
+    /**
+     * Warns of the side effects that replicating from this server has on it. Must be called before each replication
+     * link is opened, because a failover or CONFIG SET may have changed these effects.
+     */
     void warnOfEffectsOn(RedisAddress server, RedisInfo info) {
         ReplicationLink.effectsOn(info).forEach(effect -> warnOnce(server + " " + effect));
     }
@@ -172,7 +187,12 @@ final class ImportState implements Closeable {
 
     // ---- the progress file and the plan -------------------------------------------------------------------------
 
-    /** @throws UncheckedIOException so that nobody takes a local failure for a broken connection, and continues */
+    /**
+     * Writes the progress file.
+     *
+     * @throws UncheckedIOException if that fails. Callers would take an IOException for a broken connection to Redis,
+     *     and continue
+     */
     void save(boolean finished) {
         var partitions = new TreeMap<Integer, List<FollowedTable.Partition>>();
         tables.forEach((database, table) -> partitions.put(database, table.partitions()));
@@ -198,13 +218,16 @@ final class ImportState implements Closeable {
         return primaries.stream().map(primary -> primary.applied).toList();
     }
 
-    /** Makes this process the only one that continues the import. */
+    /** Starts a new generation, which fences off any other process that still runs this import. */
     void takeOver() {
         requireNoLaterGeneration();
         startGeneration(generation + 1);
     }
 
-    /** Asks every partition, because a process that was killed while it took over may have reached only some. */
+    /**
+     * Fails if another process has taken over. Every partition is asked, because a process that was killed while it
+     * took over may have stored its generation in only some partitions.
+     */
     private void requireNoLaterGeneration() {
         for (var table : tables.values()) {
             for (var state : table.following()) {
@@ -217,8 +240,9 @@ final class ImportState implements Closeable {
     }
 
     /**
-     * Makes the current coverages and sources durable. It skips a generation, so that it prevails over a process that
-     * takes over at the same time, and that does not know of this change.
+     * Saves the current sources and their {@link Coverage}s under a new generation. The generation advances by two.
+     * Suppose that another process takes over at the same time, with a progress file that lacks this change: it
+     * advances the generation only by one, so it is the process that gets fenced off.
      */
     void changePlan() {
         requireNoLaterGeneration();
@@ -257,7 +281,7 @@ final class ImportState implements Closeable {
                 + "' is out of date; use the progress file of that process. If it is lost, " + LiveImport.START_AGAIN);
     }
 
-    /** Adds a primary that covers nothing yet. */
+    /** Adds a Redis primary as a new source. Its {@link Coverage} is empty until its snapshot has been copied. */
     FollowedPrimary addPrimary(String replicationId, long offset) {
         if (nextSource == LiveImportState.MAX_SOURCES) {
             throw new TransferFailure("an import can follow " + (LiveImportState.MAX_SOURCES - 1)
@@ -278,7 +302,7 @@ final class ImportState implements Closeable {
         changePlan();
     }
 
-    /** The slots that some primary covers. */
+    /** The slots whose keys the tables have from some primary: see {@link Coverage}. */
     BitSet coveredSlots() {
         var covered = new BitSet();
         primaries.forEach(primary -> covered.or(primary.coverage.slots()));
@@ -301,7 +325,10 @@ final class ImportState implements Closeable {
         return tables.keySet();
     }
 
-    /** The table of a database, which is claimed when it is first needed. */
+    /**
+     * The table of a Redis database. On first use, the table is {@linkplain FollowedTable#claim claimed} for this
+     * import.
+     */
     FollowedTable table(int database) {
         var table = tables.get(database);
         if (table == null) {
@@ -316,12 +343,15 @@ final class ImportState implements Closeable {
         return table;
     }
 
-    /** The table of a database, which does not become one of {@link #tables}. */
+    /** Opens the table of a Redis database without claiming it, and without adding it to {@link #tables}. */
     FollowedTable unclaimed(int database) {
         return open(database, List.of());
     }
 
-    /** Adds a table that a {@link FirstLoad} has made. Unlike a claim, this fails if the table was flushed since. */
+    /**
+     * Adds a table that a {@link FirstLoad} has created, and that therefore follows this import already. Fails if the
+     * table no longer follows it, for example because it was flushed. {@link #table} would claim such a table anew.
+     */
     void adopt(int database) {
         var table = unclaimed(database);
         table.requireFollowing();
@@ -343,7 +373,7 @@ final class ImportState implements Closeable {
 
             @Override
             public boolean isAtomic(int source) {
-                // The import's own writes load a snapshot, which is not atomic anyway.
+                // The import's own writes copy a snapshot, which is not atomic anyway.
                 return source != ownSource;
             }
 
@@ -373,7 +403,8 @@ final class ImportState implements Closeable {
         if (words.size() == 1 || failure.reason() == ErrorReason.REQUEST_TOO_SLOW) {
             throw failure;
         }
-        // A key that cannot even be deleted is not in the table. A large key has many rows, but fails only once.
+        // Ignore a rejected DEL: a key that cannot even be deleted is not in the table. A large key is written in many
+        // parts, but is reported only once.
         var key = words.get(1);
         if (!RedisTransaction.word(words, 0).equals("DEL") && !key.equals(lastFailedKey)) {
             fail(database, key, String.valueOf(failure.getMessage()));
@@ -382,8 +413,9 @@ final class ImportState implements Closeable {
     }
 
     /**
-     * A change may exceed the limits of one operation although its result fits, as the RENAME of a large collection
-     * does. So its keys are loaded from a snapshot, in parts. A key that does not fit fails there.
+     * Handles a change from Redis that a table has rejected. A change may exceed the limits of one operation although
+     * its result fits, as the RENAME of a large collection does. So the change is skipped, and its keys are copied from
+     * a new snapshot, in parts. If a key is itself too large, that copy fails.
      */
     private void changeRejected(FollowedPrimary primary, int database, Write write, AittaException failure) {
         var commands = write.commands().stream().map(Command::words).toList();
@@ -417,14 +449,18 @@ final class ImportState implements Closeable {
         return words.size() > 1 ? words.get(1) : ByteString.EMPTY;
     }
 
-    /** Stops the import at something that the tables cannot have, or reports it if failures are skipped. */
+    /**
+     * Handles a key or a command that the tables cannot take: stops the import, or only reports the problem if failures
+     * are skipped.
+     */
     void fail(int database, ByteString key, String problem) {
         if (!skipsFailures) {
             throw new TransferFailure(describe(database, key, problem)
                     + "; '--resume --on-error skip' leaves out what cannot be applied, so that the tables differ from"
                     + " Redis");
         }
-        // The tables may pass the failure before the next save, and a resumed import must not exit with 0.
+        // Save the first failure at once. Otherwise the tables could advance beyond the failed change before the next
+        // save, and a resumed import would never see the failure, and exit with 0.
         if (failed++ == 0 && saved != null) {
             save(false);
         }
@@ -458,7 +494,8 @@ final class ImportState implements Closeable {
                 } else if (primary.coverage.hasAllSlots()) {
                     commands.add(new Command(FollowedTable.ALL_SLOTS, words));
                 } else {
-                    // A table cannot delete the keys of only one shard.
+                    // A flush of one Redis shard cannot be replayed, because a table cannot delete only that shard's
+                    // keys. So the primary loses its coverage, and needs a new snapshot.
                     primary.coverage.remove(Coverage.allSlots());
                 }
             }
@@ -478,7 +515,10 @@ final class ImportState implements Closeable {
         return keys.isEmpty() ? 0 : KeyHash.slotOf(keys.get(0).toByteArray());
     }
 
-    /** Adds commands that are from no stream to the next pass. They must be drained before the plan changes. */
+    /**
+     * Adds the import's own commands to the next pass. The caller must {@link #drain} them before the plan changes,
+     * because partitions skip the own writes of an earlier generation.
+     */
     void addOwn(int database, List<Command> commands) {
         var table = table(database);
         table.add(ownSource, new Write(nextOwnPosition(), commands));
@@ -503,8 +543,11 @@ final class ImportState implements Closeable {
     }
 
     /**
-     * Waits for the pass in flight, and sends the next one. The generation is checked in between. So a replaced process
-     * sends only changes that Redis had made before the replacement, which {@link #confirmAll} makes harmless.
+     * Waits for the pass in flight, and sends the next one.
+     *
+     * <p>The generation is checked after the changes were read from Redis, and before they are sent. So if another
+     * process takes over, this process can still send only changes that Redis had made before the takeover. The other
+     * process makes the partitions skip those changes, by {@link #confirmAll}.
      */
     void nextPass() {
         window.settle();
@@ -525,10 +568,12 @@ final class ImportState implements Closeable {
     }
 
     /**
-     * Applies all commands that have been read, and then advances the position of every partition, even an idle one.
-     * This verifies that all partitions still follow this import. They then skip a late copy of any of these commands,
-     * and all commands of primaries that are no longer followed. No position goes beyond the last change, because a
-     * failover may reuse the offsets of idle bytes.
+     * Applies all commands that have been read, and then advances the position of every partition, even of an idle one.
+     * This verifies that all partitions still follow this import. It also makes them skip a delayed copy of any of
+     * these commands, and all commands of primaries that are no longer followed.
+     *
+     * <p>A position advances only to the end of the stream's last change, and not over the pings after it. After a
+     * failover in Redis, the new primary may use the offsets of those pings for changes.
      */
     void confirmAll() {
         drain();

@@ -7,8 +7,8 @@ public enum Acknowledgement {
     /**
      * As soon as the write is in the primary's log. It MAY BE LOST if the primary fails. The response comes before the
      * result is known: it has version 0, no previous value and no result of an increment, and a condition may still
-     * fail. The write is not retried after an unknown outcome. Under load, a node may wait for the quorum anyway. Range
-     * deletes always wait for it.
+     * fail. The write is not retried after an unknown outcome. Under heavy traffic, a node may wait for the quorum
+     * anyway. Range deletes always wait for it.
      */
     FAST
 }

@@ -7,8 +7,8 @@ import java.util.Locale;
  * is limited for the whole node, because tables split by themselves and nobody chooses the number of partitions.
  *
  * <p>The shares add up to seven eighths of the heap. The rest is for the fixed cost of the node and of its replicas,
- * for the garbage collector, and for loading the rows of large cold requests ({@code ColdReads#memory}). A request that
- * is larger than its share may still be admitted, if no other request uses that share.
+ * for the garbage collector, and for prefetching the rows of large cold requests ({@code ColdReads#memory}). A request
+ * that is larger than its share may still be admitted, if no other request uses that share.
  */
 public enum HeapShare {
     /** Connections, requests and unsent responses. The default of {@code aitta.limits.memory}. */

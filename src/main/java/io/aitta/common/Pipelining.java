@@ -6,10 +6,11 @@ import java.util.function.LongSupplier;
 /**
  * Decides whether a sender of batches may send the next one before the earlier ones have their responses.
  *
- * <p>The cost of a batch hardly depends on its size. So within a data center it is best to have one batch in flight, and to
- * collect the next one meanwhile. Over a long distance, a write would then wait for up to one more round trip, so batches overlap.
- * Only the network's round-trip time decides that, never the time of a commit. If commits are slow because of a disk or the
- * load, overlapping adds more, smaller batches to the bottleneck, and each batch that is cut short voids those behind it.
+ * <p>The cost of a batch hardly depends on its size. So within a data center it is best to have one batch in flight,
+ * and to collect the next one meanwhile. Over a long distance, a write would then wait for up to one more round trip,
+ * so batches overlap. Only the network's round-trip time decides that, never the time of a commit. If commits are slow
+ * because of a disk or heavy traffic, overlapping adds more, smaller batches to the bottleneck, and each batch that is
+ * cut short voids those behind it.
  *
  * <p>Thread-safe. Times are in nanoseconds of one monotonic clock.
  */

@@ -5,12 +5,12 @@ import java.util.OptionalLong;
 /**
  * Decides whether the coordinator waits a moment for its next batch before it releases the locks of a committed turn.
  *
- * <p>Under load, a lane sends its next batch as soon as it has the outcomes of the previous one. If the coordinator
- * waits for that batch, one lock request delivers the write set and takes the new locks. Otherwise each partition
- * commits two entries in a row. But if no batch comes, requests for the locked keys have waited in vain. So the
- * coordinator lingers only after {@link #requiredSeries} consecutive batches have arrived quickly. This threshold backs
- * off exponentially: it doubles whenever a wait times out without a batch, and is halved again after 64 successful
- * waits in a row. Not thread-safe.
+ * <p>Under steady traffic, a lane sends its next batch as soon as it has the outcomes of the previous one. If the
+ * coordinator waits for that batch, one lock request delivers the write set and takes the new locks. Otherwise each
+ * partition commits two entries in a row. But if no batch comes, requests for the locked keys have waited in vain. So
+ * the coordinator lingers only after {@link #requiredSeries} consecutive batches have arrived quickly. This threshold
+ * backs off exponentially: it doubles whenever a wait times out without a batch, and is halved again after 64
+ * successful waits in a row. Not thread-safe.
  */
 final class Linger {
 

@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Measures once a second how long a disk takes to fsync one block. The journal's own fsyncs are unsuitable: they depend
- * on the load, and an idle node would never learn that its disk has recovered. Uses its own thread, which may hang with
- * the disk. Thread-safe.
+ * on the traffic, and an idle node would never learn that its disk has recovered. Uses its own thread, which may hang
+ * with the disk. Thread-safe.
  */
 public final class FsyncProbe implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(FsyncProbe.class);

@@ -10,7 +10,7 @@ import java.util.function.Supplier;
 /**
  * Lets an {@link Evaluator} defer an operation that would have to wait for the disk. The operation then has no effect,
  * and neither have the later operations of the same client connection in that batch. Their lane (the sending node's
- * queue of writes for this partition) sends them again when their rows have been loaded. The other connections'
+ * queue of writes for this partition) sends them again when their rows have been prefetched. The other connections'
  * operations are evaluated as usual.
  *
  * <p>For this purpose each operation of a batch has a <em>tag</em>: the number of its connection, and whether the
@@ -52,9 +52,9 @@ public interface Deferral {
     <T> T withoutWaiting(Supplier<T> evaluation);
 
     /**
-     * Starts to load the rows of an operation that the evaluator itself has created: the removal of expired keys.
+     * Starts to prefetch the rows of an operation that the evaluator itself has created: the removal of expired keys.
      *
-     * @return a check that returns true once the loading has finished
+     * @return a check that returns true once the prefetch has finished
      */
     BooleanSupplier prefetch(byte[] operation);
 

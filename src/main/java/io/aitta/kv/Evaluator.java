@@ -83,8 +83,8 @@ public final class Evaluator {
      *     {@link Deduplicator#isInOrder}. Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
-     * @param prefetching the positions of the operations whose rows are still being loaded, which are deferred without an
-     *     attempt
+     * @param prefetching the positions of the operations whose rows are still being prefetched, which are deferred
+     *     without an attempt
      * @param deadlines for each operation, when its client stops waiting, in nanoseconds on the clock of
      *     {@link EvaluatorSettings#timeLimit}. Empty if unknown. Only a table's coordinator uses the deadlines
      */

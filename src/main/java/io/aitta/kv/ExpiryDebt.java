@@ -23,22 +23,20 @@ final class ExpiryDebt {
 
     /**
      * A removal of expired keys runs only when this many are owed, because each search for expired keys looks at all
-     * buckets. The partition's writes wait for a removal, so under a light load it stays about this small.
+     * buckets. The partition's writes wait for a removal, so under light traffic it stays about this small.
      */
     private static final int MIN_REMOVALS = 128;
 
-    /** The limit of one removal. Only large entries, which a heavy load causes, incur so much debt at once. */
+    /** The limit of one removal. Only large entries, which heavy traffic causes, incur so much debt at once. */
     private static final int MAX_REMOVALS = 2_000;
 
     /**
-     * While the rows of the expired keys are being loaded, writes of expiry times continue until {@link #owedRemovals}
-     * reaches this number. The removal then runs, even if it has to wait for the disk.
+     * While the rows of the expired keys are being prefetched, writes of expiry times continue until
+     * {@link #owedRemovals} reaches this number. The removal then runs, even if it has to wait for the disk.
      */
     private static final int MAX_OWED_REMOVALS = 10 * MAX_REMOVALS;
 
-    /**
-     * If a removal of expired keys still misses rows after this many background loads in a row, it waits for the disk.
-     */
+    /** If a removal of expired keys still misses rows after this many prefetches in a row, it waits for the disk. */
     private static final int MAX_REMOVAL_PREFETCHES = 2;
 
     /** Which operations of requests an entry accepts. */
@@ -65,8 +63,8 @@ final class ExpiryDebt {
     private boolean isWriterWaiting;
 
     /**
-     * How many background loads were started for the next removal of expired keys. {@link #isRemovalPrefetched} tells
-     * whether the last load has finished.
+     * How many prefetches were started for the next removal of expired keys. {@link #isRemovalPrefetched} tells whether
+     * the last prefetch has finished.
      */
     private int removalPrefetches;
 
@@ -120,8 +118,8 @@ final class ExpiryDebt {
         if (execution instanceof Delayed delayed) {
             if (delayed.reason() == WriteDelay.COLD_ROWS) {
                 removalPrefetches++;
-                // Load the rows for a removal of the maximum size, because the debt keeps growing while they are
-                // loaded.
+                // Prefetch the rows for a removal of the maximum size, because the debt keeps growing during the
+                // prefetch.
                 isRemovalPrefetched = deferral.prefetch(Operations.removeExpired(MAX_REMOVALS));
             }
             return;

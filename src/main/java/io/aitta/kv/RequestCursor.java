@@ -97,7 +97,7 @@ public final class RequestCursor {
     }
 
     /**
-     * The verdict for the current operation if its rows are still being loaded, or if an earlier operation of its
+     * The verdict for the current operation if its rows are still being prefetched, or if an earlier operation of its
      * connection is deferred. Null if the operation may be evaluated.
      */
     public @Nullable Delayed deferral() {

@@ -31,6 +31,8 @@ public interface Trial {
      */
     End run(RowReader rows, int effort);
 
-    /** Reports that no further run is needed, possibly long before the other trials of the same load have finished. */
+    /**
+     * Reports that no further run is needed, possibly long before the other trials of the same prefetch have finished.
+     */
     default void onFinished() {}
 }

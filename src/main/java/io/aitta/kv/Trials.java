@@ -61,7 +61,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
             } else if (readsOnlyValues(get)) {
                 ofValues.add(get);
             } else {
-                // A range is iterated sequentially, so loading it ahead helps only in parallel with other reads. For a
+                // A range is iterated sequentially, so prefetching it helps only in parallel with other reads. For a
                 // single command, the trial stops at the first range, which would otherwise just be read twice.
                 trials.add(
                         (rows, effort) -> read(get, gets.size() > 1 || get.hasAttempt() ? rows : withoutRanges(rows)));

@@ -31,7 +31,7 @@ public enum WriteDelay {
     /** Earlier entries must first be written or committed. A new primary, and a split, must also apply them. */
     LOG_BUSY(Resumer.LOG_PROGRESS),
 
-    /** The partition's write sessions, which every batch needs, are being loaded from a slow disk. */
+    /** The partition's write sessions, which every batch needs, are being prefetched from a slow disk. */
     COLD_SESSIONS(Resumer.LOG_PROGRESS),
 
     /** The primary has not compared its clock with the clocks of the other nodes yet. */

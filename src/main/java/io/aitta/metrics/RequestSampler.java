@@ -13,7 +13,8 @@ import java.util.concurrent.TimeUnit;
  * in proportion to its cost, and stands for as many requests as the inverse of that probability (the Horvitz-Thompson
  * estimator). So sums over the sample are unbiased, and a rare request that is large or slow is not missed.
  *
- * <p>About {@value #SAMPLES_PER_SECOND} requests a second are sampled at any load. All others cost one random number. Thread-safe.
+ * <p>About {@value #SAMPLES_PER_SECOND} requests a second are sampled however heavy the traffic is. All others cost one
+ * random number. Thread-safe.
  */
 public final class RequestSampler {
     /** With this many, the rate of a key that has a tenth of the requests is known to within 3 %. */
@@ -30,7 +31,7 @@ public final class RequestSampler {
     /** One pipeline can fill a period in no time, and must not raise the stride without bound. */
     private static final double MAX_GROWTH = 4;
 
-    /** A longer period means that the load has dropped, so the stride no longer applies. */
+    /** A longer period means that the traffic has dropped, so the stride no longer applies. */
     private static final long MAX_PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     // Each of these costs as much as a small request.

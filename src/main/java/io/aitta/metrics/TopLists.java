@@ -18,12 +18,12 @@ public final class TopLists {
     public static final int MAX_ENTRIES = 100;
 
     /**
-     * Under a uniform load, each sample has another key, whose rate it overestimates by its weight. So an entry needs this many
-     * samples, unless its requests were certain to be sampled.
+     * Under uniform traffic, each sample has another key, whose rate it overestimates by its weight. So an entry needs
+     * this many samples, unless its requests were certain to be sampled.
      */
     private static final int MIN_SAMPLES = 4;
 
-    /** An entry with a smaller share of the total is no cause of load. */
+    /** An entry with a smaller share of the total is not a significant part of the traffic. */
     private static final double MIN_SHARE = 0.001;
 
     private record Id(String table, String name) {}

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * The load of this node in the last 15 minutes, so that the dashboard has something to show when it is opened. It is
+ * The traffic of this node in the last 15 minutes, so that the dashboard has something to show when it is opened. It is
  * only in memory, and takes less than 100 KiB however many tables there are. Not thread-safe.
  */
 public final class TrafficHistory {

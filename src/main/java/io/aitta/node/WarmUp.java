@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Makes the JVM load and compile the request path before a failover brings this node its first clients. A secondary
  * never runs the code of the ports, the lanes, the evaluator or a Raft leader, and in the interpreter that code is too
- * slow for the load of a busy primary.
+ * slow for the traffic of a busy primary.
  *
  * <p>Compiled code belongs to the JVM, not to an object. So the requests go to a {@link ScratchCluster}, which shares only
  * the JVM and the disk with the node: no table, no metric and no connection of the node sees them.

@@ -5,7 +5,7 @@
  *
  * <p>An entry counts once it is fsynced. The store needs no write-ahead log: data and the applied index are written
  * together, and after a restart the binlog is replayed from there. {@code Checkpointer} flushes the store periodically,
- * or earlier under load, and {@code Binlogs} purges the entries that are no longer needed.
+ * or earlier under heavy traffic, and {@code Binlogs} purges the entries that are no longer needed.
  *
  * <p>When a node is low on disk space, primaries reject operations that add data. Deleting still works, and so do
  * changes of the topology.

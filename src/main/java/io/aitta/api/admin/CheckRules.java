@@ -71,12 +71,12 @@ import java.util.stream.Collectors;
  * respond is reported once, not for each of its replicas.
  */
 final class CheckRules {
-    /** The maximum lag in log entries of a healthy replica. Under load, every replica lags a little. */
+    /** The maximum lag in log entries of a healthy replica. Under traffic, every replica lags a little. */
     static final long MAX_LAG = 1_000;
 
     /**
      * The maximum lag of a healthy learner, as a time. A lag in log entries would say little about a learner, because
-     * that number grows with distance and load.
+     * that number grows with distance and traffic.
      */
     static final long MAX_LEARNER_LAG_MILLIS = 10_000;
 

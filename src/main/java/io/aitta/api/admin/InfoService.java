@@ -33,7 +33,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Reports load, latency and capacity, from the topology and from the reports of all nodes. Thread-safe.
+ * Reports traffic, latency and capacity, from the topology and from the reports of all nodes. Thread-safe.
  *
  * @param slowThreshold requests that take at least this long count as slow
  */

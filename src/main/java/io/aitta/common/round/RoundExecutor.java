@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A thread pool that works in {@link Round rounds}. A worker runs the waiting tasks in order, and the tasks that these
- * create, until none is left. So a round grows with the load, and a lone task is not delayed.
+ * create, until none is left. So a round grows with the traffic, and a lone task is not delayed.
  *
  * <p>Few workers make large batches, but a slow task must not hold up the others. So the {@link SlowTaskMonitor}
  * <em>detaches</em> a
@@ -186,7 +186,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
     /**
      * Detaches slow workers, and returns whether the monitor must check again. The checks continue through the short
-     * gaps of a steady load, because restarting them costs a wake-up. They end otherwise, so that an idle node sleeps.
+     * gaps of steady traffic, because restarting them costs a wake-up. They end otherwise, so that an idle node sleeps.
      */
     private boolean check() {
         long now = System.nanoTime();

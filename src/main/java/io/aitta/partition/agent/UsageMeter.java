@@ -79,12 +79,12 @@ public final class UsageMeter {
         this.replicaThreads = replicaThreads;
     }
 
-    /** Samples the load of the replicas and the CPUs. Call it about once a second. */
+    /** Samples the traffic of the replicas and the usage of the CPUs. Call it about once a second. */
     void sample(long nowNanos) {
         replicas.all().forEach(replica -> replica.traffic().tick(nowNanos));
         if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
             double load = system.getCpuLoad();
-            // An unknown load is negative or NaN.
+            // An unknown CPU usage is negative or NaN.
             idleCores += ((load >= 0 ? (1 - load) * system.getAvailableProcessors() : 0) - idleCores) / 4;
         }
     }
@@ -157,7 +157,7 @@ public final class UsageMeter {
                 .setBytes(bytes)
                 .setLargestBucketBytes(needsBuckets ? store.largestBucketBytes(replica.id()) : 0)
                 .setBusy(replica.traffic().busy());
-        // The load of a coordinator does not depend on where its keys are.
+        // The traffic of a coordinator does not depend on where its keys are.
         replica.traffic().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
                 .setSlot(hot.slot())
                 .setPercent(hot.percent()));

@@ -30,12 +30,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Loads the rows of the operations that a primary has deferred, and tells their lanes when to send them again. The
- * loading overlaps with the commit of the entry that deferred them.
+ * Prefetches the rows of the operations that a primary has deferred, and tells their lanes when to send them again. The
+ * prefetch overlaps with the commit of the entry that deferred them.
  *
  * <p>Deferred operations wait in their lanes, and a lane without a notice sends them again every second. The primary
- * only remembers the loads in progress, so that it defers such operations again, without an attempt and without another
- * load. Forgetting a load therefore costs only time. Used only by the {@link Proposer}.
+ * only remembers the prefetches in progress, so that it defers such operations again, without an attempt and without
+ * another prefetch. Forgetting a prefetch therefore costs only time. Used only by the {@link Proposer}.
  */
 final class ColdWrites implements Deferral {
     private static final Logger LOG = LoggerFactory.getLogger(ColdWrites.class);
@@ -44,8 +44,8 @@ final class ColdWrites implements Deferral {
     private record Connection(ByteString lane, int number) {}
 
     /**
-     * A deferred operation whose rows are being loaded. It wraps the operation's trial, so that it is notified when
-     * those rows are loaded, even if the load continues for other operations.
+     * A deferred operation whose rows are being prefetched. It wraps the operation's trial, so that it is notified when
+     * those rows are cached, even if the prefetch continues for other operations.
      */
     private static final class Requested implements Trial {
         final byte[] operation;
@@ -81,7 +81,7 @@ final class ColdWrites implements Deferral {
     /** The operations that each connection last had deferred. The I/O thread that finishes the last one removes them. */
     private final Map<Connection, List<Requested>> prefetches = new ConcurrentHashMap<>();
 
-    /** Whether the last {@link #prepareSessions} has started a load. */
+    /** Whether the last {@link #prepareSessions} has started a prefetch. */
     private boolean hasPrefetchedSessions;
 
     ColdWrites(LocalReplica local, ColdReads coldReads, TimeLimit timeLimit) {
@@ -122,7 +122,7 @@ final class ColdWrites implements Deferral {
         return hasEnded::get;
     }
 
-    /** The positions of the operations in a batch that were sent again while their rows are still being loaded. */
+    /** The positions of the operations in a batch that were sent again while their rows are still being prefetched. */
     Set<Integer> stillPrefetching(Replica.Write write) {
         if (prefetches.isEmpty()) {
             return Set.of();
@@ -158,8 +158,8 @@ final class ColdWrites implements Deferral {
     }
 
     /**
-     * Loads the rows of a batch's deferred operations, and sends {@link Replica.Notice} to the lane for each connection
-     * whose rows are loaded.
+     * Prefetches the rows of a batch's deferred operations, and sends a {@link Replica.Notice} to the lane for each
+     * connection whose prefetch has ended.
      *
      * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the batch
      * @param stillPrefetching what {@link #stillPrefetching} has returned for the evaluation
@@ -176,7 +176,7 @@ final class ColdWrites implements Deferral {
         byConnection.forEach((connection, positions) -> prefetch(connection, write, positions, stillPrefetching));
     }
 
-    /** Starts a load for those of a connection's deferred operations that have none yet. */
+    /** Starts a prefetch for those of a connection's deferred operations that have none yet. */
     private void prefetch(
             Connection connection, Replica.Write write, List<Integer> positions, Set<Integer> stillPrefetching) {
         var known = requestedBy(connection);
@@ -192,7 +192,7 @@ final class ColdWrites implements Deferral {
             } else if (!stillPrefetching.contains(position)) {
                 added.add(new Requested(operation, trialOf(operation, factory), time));
             }
-            // In the remaining case, the operation's load completed during the evaluation, and notifies the lane
+            // In the remaining case, the operation's prefetch completed during the evaluation, and notifies the lane
             // itself.
         }
         all.addAll(added);
@@ -235,7 +235,8 @@ final class ColdWrites implements Deferral {
 
     /**
      * Returns true if the rows of the write sessions may be read on this thread now: they are cached, or have just been
-     * loaded. Otherwise starts to load them, and the replica's queue holds its writes until that load has ended.
+     * prefetched. Otherwise starts to prefetch them, and the replica's queue holds its writes until that prefetch has
+     * ended.
      */
     boolean prepareSessions() {
         hasPrefetchedSessions = !hasPrefetchedSessions && !areSessionsCached();

@@ -158,8 +158,8 @@ public final class InFlightWrites {
             for (byte[] outcome : write.outcomes()) {
                 operations += WriteDelay.isSetAside(outcome) ? 0 : 1;
             }
-            // A FAST write is acknowledged now, before the commit. But that acknowledgement carries no outcomes, so a
-            // write with a rejected operation waits for the commit like any other.
+            // A FAST write is acknowledged now, before the commit. But its client then gets only a log index, and no
+            // outcome. So a write with a rejected operation waits for the commit, and the client sees the rejection.
             if (write.write().fast() && write.outcomes().stream().noneMatch(Operations::isRejection)) {
                 write.respond(index.value(), null, List.of());
             } else {

@@ -83,7 +83,7 @@ public final class LocalReplica implements SnapshotSource {
     /** Updated by {@link StatusPublisher}. */
     final LearnerLags learnerLags = new LearnerLags();
 
-    /** Whether writes must wait until {@link ColdWrites} has loaded the write sessions. */
+    /** Whether writes must wait until {@link ColdWrites} has prefetched the rows of the write sessions. */
     volatile boolean isPrefetchingSessions;
     /** Whether reads wait in the {@link ReadQueue} for the release of a lock, so that the coordinator must yield. */
     volatile boolean readsWaitAtLock;
@@ -149,7 +149,7 @@ public final class LocalReplica implements SnapshotSource {
                     .map(found -> new Replica.ReadValues(
                             read.correlation(), found.index(), found.strong(), found.outcomes()));
         } catch (RuntimeException notServed) {
-            // The actor repeats the read, and then loads its rows, or reports the failure.
+            // The actor repeats the read, and then prefetches its rows, or reports the failure.
             return Optional.empty();
         }
     }

@@ -70,8 +70,8 @@ interface Proposer {
 
     /**
      * Returns whether {@link #propose} can find the write sessions without waiting for a slow disk. If not, the I/O
-     * threads load the sessions, and the caller must give the writes back. This happens after an election, and after a
-     * partition was idle.
+     * threads prefetch the sessions, and the caller must give the writes back. This happens after an election, and
+     * after a partition was idle.
      */
     boolean prepareSessions();
 

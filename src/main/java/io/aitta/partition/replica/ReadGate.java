@@ -52,8 +52,9 @@ import org.jspecify.annotations.Nullable;
  * thread. So a strong read needs no message to an actor.
  *
  * <p>Every read checks its condition, takes a snapshot of the store, and checks the condition again. The condition is a
- * valid lease, or data that is fresh enough for the read level. A check of the lease loads the {@link ReplicaStatus}
- * once, and reads the clock only afterwards. {@link ReplicaProgress} has the rules for the writer. A read that meets a locked key waits: see {@link ReadLocks}. Thread-safe.
+ * valid lease, or data that is fresh enough for the read level. A check of the lease reads the {@link ReplicaStatus}
+ * once, and reads the clock only afterwards. {@link ReplicaProgress} has the rules for the writer. A read that meets a
+ * locked key waits: see {@link ReadLocks}. Thread-safe.
  */
 public final class ReadGate {
     /**
@@ -160,7 +161,7 @@ public final class ReadGate {
      *
      * @param acceptsPart whether the result may have only the first outcomes, as that of {@link #readFirst} may
      * @throws RowReader.NotCached if the read would wait for the disk. The caller then sends the read to the replica's
-     *     actor, which loads its rows
+     *     actor, which prefetches its rows
      */
     public Optional<Result> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
         try {

@@ -65,7 +65,7 @@ final class ReadQueue {
     /** The reads in {@link #atLock} need not be tried again until the locks differ from these. */
     private LockedKeys triedLocks = LockedKeys.NONE;
 
-    /** The number of reads whose rows the I/O threads are loading. */
+    /** The number of reads whose rows the I/O threads are prefetching. */
     private final AtomicInteger prefetching = new AtomicInteger();
 
     ReadQueue(
@@ -280,8 +280,8 @@ final class ReadQueue {
     }
 
     /**
-     * Hands a read that has missed the caches to the I/O threads, which load its rows. The thread that finishes last
-     * serves the read, and waits for the disk if a row is still missing.
+     * Hands a read that has missed the caches to the I/O threads, which prefetch its rows. The thread that finishes
+     * last serves the read, and waits for the disk if a row is still missing.
      */
     private void setAside(Replica.Read read, Query.Keys keys, ReadLevel level) {
         if (prefetching.get() >= limits.queuedReads()) {

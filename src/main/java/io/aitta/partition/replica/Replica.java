@@ -273,8 +273,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public record ReadResult(long correlation, long freshIndex, BulkReply reply) implements ReadResponse {}
 
     /**
-     * The operations of a connection that were set aside may be sent again: their rows have been loaded, or their keys
-     * unlocked. It may arrive before their {@link Written}.
+     * The operations of a connection that were set aside may be sent again: their rows have been prefetched, or their
+     * keys unlocked. This notice may arrive before the {@link Written} which says that they were set aside.
      */
     public record Notice(PartitionId partition, int connection) implements Response {
         /** Always 0, because this message is a notification and not the response to a request. */

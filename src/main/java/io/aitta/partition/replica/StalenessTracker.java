@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
  * applied the log up to i is at least as fresh as t. Strong reads and writes through this node provide such evidence at
  * no cost. Thread-safe.
  *
- * <p>Under load, the newest evidence is usually slightly ahead of the replica. So this class keeps three pieces of
- * evidence: the newest that the replica has reached, the next that it will reach, and the newest of all.
+ * <p>Under steady traffic, the newest evidence is usually slightly ahead of the replica. So this class keeps three
+ * pieces of evidence: the newest that the replica has reached, the next that it will reach, and the newest of all.
  */
 final class StalenessTracker {
     private record Evidence(long index, long sentNanos) {

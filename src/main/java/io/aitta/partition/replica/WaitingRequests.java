@@ -104,7 +104,7 @@ final class WaitingRequests {
         this.timers = timers;
         this.lifecycle = lifecycle;
         this.writes = new WriteQueue(flow.limits());
-        // Topology changes are small, and may reduce the load on this node.
+        // Topology changes are small, and may reduce this node's traffic.
         this.writeMemory = flow.queueMemory().newAccount(id.equals(PartitionId.META));
         this.reads = reads;
     }
@@ -194,7 +194,7 @@ final class WaitingRequests {
 
     /** Why flow control holds the next batch back; null if it does not. Fixes {@link #pacedUntilNanos}. */
     private @Nullable WriteDelay delayByPacing(long now) {
-        // Topology changes are not paced: they are small, and may reduce the load on the store.
+        // Topology changes are not paced: they are small, and may reduce the traffic to this node's store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
             pacedUntilNanos = OptionalLong.of(now + flow.pacer().delayNanos(now));
         }

@@ -25,8 +25,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * This node's writes to one partition, in order and exactly once. A lane has one batch in flight ({@link LaneWindow}),
- * and collects the next one meanwhile ({@link LaneQueue}), so batches grow with the load. The primary commits a prefix of
- * a batch in one log entry, and the remaining writes begin the next batch. So no write can overtake an earlier one.
+ * and collects the next one meanwhile ({@link LaneQueue}), so batches grow with the traffic. The primary commits a
+ * prefix of a batch in one log entry, and the remaining writes begin the next batch. So no write can overtake an
+ * earlier one.
  *
  * <p>A batch has the next sequence number of the lane's write session (a client id and sequence numbers). If the
  * outcome of a batch is unknown, the batch is sent again unchanged, and the primary returns the outcomes of the attempt
@@ -202,8 +203,9 @@ final class Lane {
     }
 
     /**
-     * Handles the primary's notice that a connection's writes may be sent again, because their rows are loaded. A late
-     * or repeated notice is harmless: writes are only sent too early, and may be set aside again.
+     * Handles the primary's notice that a connection's writes may be sent again, because their rows are prefetched or
+     * their keys unlocked. A late or repeated notice is harmless: writes are only sent too early, and may be set aside
+     * again.
      */
     void onNotice(int connection) {
         if (queue.release(connection)) {

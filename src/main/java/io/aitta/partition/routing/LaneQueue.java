@@ -14,9 +14,9 @@ import java.util.function.Predicate;
 /**
  * The writes of a {@link Lane} that are in no batch, in the order in which they must take effect. The queue keeps that
  * order for each connection, and lets the other connections overtake a connection that is <em>held</em>: one that waits
- * for a notice from the primary, for example that its rows are loaded. If the queue exceeds one batch,
- * small backlogs overtake large ones ({@link Promotion}). All connections share one deque, because both cases are rare,
- * and a deque for each connection would cost a lookup for each write.
+ * for a notice from the primary, for example that its rows are prefetched. If the queue exceeds one batch, small
+ * backlogs overtake large ones ({@link Promotion}). All connections share one deque, because both cases are rare, and a
+ * deque for each connection would cost a lookup for each write.
  */
 final class LaneQueue implements Iterable<QueuedWrite> {
     /** A hold ends after this long even without a notice: the primary may have failed, or the notice may be lost. */

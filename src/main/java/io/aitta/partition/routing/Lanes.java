@@ -134,7 +134,7 @@ final class Lanes {
         return command;
     }
 
-    /** Reports that a partition's primary has loaded the rows of a connection's deferred writes. */
+    /** Passes on a primary's notice that a connection's writes may be sent again: see {@link Lane#onNotice}. */
     void onNotice(PartitionId partition, int connection) {
         var table = tables.get(partition.sibling(0));
         if (table != null) {

@@ -288,7 +288,7 @@ public final class PartitionRouter implements PartitionAccess {
             coldReads.add(read);
         } else {
             // Not coalesced: a Redis command may need any number of rows, and all reads in one message wait until the
-            // rows of every one of them are loaded.
+            // rows of every one of them are prefetched.
             sendToOwnReplica(read);
         }
         return read.response;

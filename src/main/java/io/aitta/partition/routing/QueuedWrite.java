@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 /** A write in a {@link Lane}. Guarded by the lock of the lane's {@link TableLanes}. */
 class QueuedWrite extends OpenWrites.Link {
     /**
-     * How often the primary may defer a write to load its rows. The second time covers rows that were evicted again, or
-     * that the first load did not foresee. After that, the primary evaluates the write even if it must wait for the
-     * disk, but only when the load in progress has ended.
+     * How often the primary may defer a write to prefetch its rows. The second time covers rows that were evicted
+     * again, or that the first prefetch did not foresee. After that, the primary waits for the prefetch in progress to
+     * end, and then evaluates the write even if it must wait for the disk.
      */
     private static final int MAX_DEFERRALS = 2;
 
@@ -84,7 +84,7 @@ class QueuedWrite extends OpenWrites.Link {
     /** Whether this was the oldest write that a {@link Promotion} has overtaken. */
     boolean wasOvertaken;
 
-    /** How often the primary has deferred this write to load its rows. */
+    /** How often the primary has deferred this write to prefetch its rows. */
     private int deferrals;
 
     /** Whether the primary has last set this write aside because of a locked key. */
@@ -222,13 +222,15 @@ class QueuedWrite extends OpenWrites.Link {
         return deferrals > 0;
     }
 
-    /** Whether the primary has deferred this write beyond the usual number of times, because a load takes seconds. */
+    /**
+     * Whether the primary has deferred this write beyond the usual number of times, because a prefetch takes seconds.
+     */
     boolean waitsForLongPrefetch() {
         return deferrals > MAX_DEFERRALS;
     }
 
     /**
-     * Restarts this write's timeout, so that the time taken by earlier writes of its call, or by a load that the
+     * Restarts this write's timeout, so that the time taken by earlier writes of its call, or by a prefetch that the
      * primary limits itself, does not count against it.
      */
     void renewDeadline(long nowNanos) {

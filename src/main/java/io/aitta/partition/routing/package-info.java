@@ -29,9 +29,10 @@
  * <p><b>Cold writes wait in their lane</b>, not at the primary, where they would hold up the batch of all connections.
  * The primary gives such a write the outcome "deferred", and likewise the later writes of its connection in that batch
  * ({@code Deferral}). That outcome is stored in the write session like any other, so a batch that is sent again stays
- * exactly-once. The lane leaves the connection out of its batches until the primary reports that the rows are loaded,
- * or for a second. The primary defers it again for as long as that load is in progress. Apart from that, a write is
- * deferred at most twice, and then evaluated even if it has to wait for the disk, up to its time limit.
+ * exactly-once. The lane leaves the connection out of its batches until the primary reports that the rows are
+ * prefetched, or for a second. The primary defers it again for as long as that prefetch is in progress. Apart from
+ * that, a write is deferred at most twice, and then evaluated even if it has to wait for the disk, up to its time
+ * limit.
  *
  * <p><b>Redirects.</b> After a split, a partition rejects the keys that have left with {@code WRONG_PARTITION}, and the
  * node tries again: a write in its lane, a read with newer routes ({@code Routing.refresh}). A Redis connection adopts

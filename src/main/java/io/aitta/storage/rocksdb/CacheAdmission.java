@@ -9,11 +9,11 @@ import com.google.common.primitives.Longs;
  * requests wait, which pays only if the row is read often. Two misses prove nothing, because applications often read a
  * key and then write it.
  *
- * <p>A <em>range</em> needs a {@link RangeFill}. A load costs about as much as ten short reads of RocksDB,
- * and is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads
- * with credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A frequently read place, such as
- * the head of a queue, then earns its own loads, while reads at random places cause few loads.
- * A read that has stepped over many tombstones costs more than a load, so the next read from that place needs no credit.
+ * <p>A <em>range</em> is admitted by a cache fill ({@link RangeFill}). A fill costs about as much as ten short reads of
+ * RocksDB, and is wasted if no read returns to the same place before the next write-back. So a collection pays for its
+ * fills with credit: eight reads from memory earn one fill, and so do 64 reads from RocksDB. A frequently read place,
+ * such as the head of a queue, then earns its own fills, while reads at random places cause few fills. A read that has
+ * stepped over many tombstones costs more than a fill, so the next read from that place needs no credit.
  *
  * <p>Collections share a fixed number of counters by their hash, so a collection that is rarely read takes no memory.
  * Thread-safe without locks, because a lost update does no harm.
@@ -25,14 +25,14 @@ class CacheAdmission {
     private static final int FILL_COST = 64;
 
     /**
-     * The cap on a collection's credit. It is enough to load all cached ranges of the collection again right after a
+     * The cap on a collection's credit. It is enough to cache all ranges of the collection again right after a
      * write-back.
      */
     private static final int MAX_CREDIT = 8 * FILL_COST;
 
     private static final int ROWS_AHEAD = 64;
 
-    /** Stepping over this many tombstones takes about as long as a load. */
+    /** Stepping over this many tombstones takes about as long as a cache fill. */
     private static final int MANY_TOMBSTONES = 512;
 
     /**
@@ -95,7 +95,10 @@ class CacheAdmission {
         }
     }
 
-    /** Records a range read that needs RocksDB, and returns whether it should load the range. Tests override this. */
+    /**
+     * Records a range read that needs RocksDB, and returns whether it should fill the cache with the range. Tests
+     * override this.
+     */
     boolean admitsRange(RowCache.Key collection) {
         int counter = counterOf(collection);
         int credit = credits[counter] + MISS_CREDIT;
@@ -113,13 +116,16 @@ class CacheAdmission {
         }
     }
 
-    /** Whether a range read from this row key on should load the range, whatever the credit of its collection. */
+    /**
+     * Whether a range read that starts at this row key should fill the cache with the range, whatever the credit of its
+     * collection.
+     */
     final boolean hasManyTombstones(RowCache.Key start) {
         int hash = start.hashCode();
         return slowStarts[Math.floorMod(hash, COUNTERS)] == hash;
     }
 
-    /** The most rows that a load reads beyond those that were asked for. Tests override this. */
+    /** The most rows that a cache fill reads beyond those that were asked for. Tests override this. */
     int rowsAhead() {
         return ROWS_AHEAD;
     }

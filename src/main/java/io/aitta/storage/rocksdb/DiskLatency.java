@@ -83,7 +83,7 @@ public final class DiskLatency {
 
     /**
      * Whether a thread that must not wait should treat a row as not cached, without a lookup in RocksDB's caches. A
-     * lookup that misses costs half as much CPU time as loading the row, and when the data is much larger than the
+     * lookup that misses costs half as much CPU time as prefetching the row, and when the data is much larger than the
      * caches, most lookups miss. The caller reports the result of each lookup that it does make to
      * {@link #recordLookup}.
      */

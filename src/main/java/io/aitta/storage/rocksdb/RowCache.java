@@ -40,9 +40,9 @@ class RowCache {
     private static final long MAX_DIRTY_BYTES = 16 << 20;
 
     /**
-     * A young collection copies all dirty rows while requests wait, so rows should not stay dirty for long. Entries grow
-     * with the load. So a node with a light load has only a few hundred dirty rows, and a saturated node still gets the
-     * large batches that RocksDB inserts fastest.
+     * Each young garbage collection copies all dirty rows while requests wait, so rows should not stay dirty for long.
+     * The limit counts log entries, because entries grow with the traffic. So a node with light traffic has only a few
+     * hundred dirty rows, and a saturated node still gets the large batches that RocksDB inserts fastest.
      */
     static final int ENTRIES_PER_WRITE_BACK = 512;
 

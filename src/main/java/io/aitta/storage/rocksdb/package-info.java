@@ -11,8 +11,8 @@
  * such as the head of a queue ({@code CacheAdmission}, {@code RangeFill}). These ranges are copies in the heap, because
  * an iterator that is kept for reuse would pin memtables and files.
  *
- * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then has
- * other threads load the missing rows.
+ * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then
+ * has other threads prefetch the missing rows.
  *
  * <p>A row's key is a data id, a bucket, a type and the client's key ({@code RowKeys}, {@code RowLayout}). So a replica
  * is one range of rows, and a split only divides that range: it writes two apply states and a copy of the write

@@ -8,10 +8,10 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Balances the total load across tables, after each table has been balanced on its own. In each table, a node's share
- * is rounded up or down. Over many small tables these roundings can add up: a new node might get nothing from a hundred
- * tables with one partition. So replicas move from a node with at least one too many to a node with at least one too
- * few, if their table stays balanced.
+ * Balances the nodes' total numbers of replicas across tables, after each table has been balanced on its own. In each
+ * table, a node's share is rounded up or down. Over many small tables these roundings can add up: a new node might get
+ * nothing from a hundred tables with one partition. So replicas move from a node with at least one too many to a node
+ * with at least one too few, if their table stays balanced.
  *
  * <p>Each move reduces the sum of the squares of the nodes' deviations from their shares, so the algorithm terminates.
  * A single table never needs such a move.

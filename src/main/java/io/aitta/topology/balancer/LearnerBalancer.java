@@ -14,9 +14,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Balances learners within each zone or region, moving them from the most loaded nodes to the least loaded, relative to weight.
- * Each move reduces the sum of squared loads divided by weights, so the algorithm terminates. The number of moves is
- * small, but not always minimal.
+ * Balances learners within each zone or region, moving them from the nodes with the most replicas to those with the
+ * fewest, relative to weight. Each move reduces the sum of the squared replica counts divided by the weights, so the
+ * algorithm terminates. The number of moves is small, but not always minimal.
  */
 final class LearnerBalancer {
     private final PlanNodes nodes;

@@ -63,10 +63,10 @@ final class ReplicaCounts {
     }
 
     /**
-     * Compares the load of two nodes, as if each got {@code more} additional replicas. The load is the number of this
-     * table's replicas relative to the node's weight. The voters of all tables break ties.
+     * Compares how full two nodes are, as if each got {@code more} additional replicas. The measure is the number of
+     * this table's replicas relative to the node's weight. The voters of all tables break ties.
      *
-     * @return negative if {@code node} would be less loaded than {@code other}
+     * @return negative if {@code node} would be less full than {@code other}
      */
     int compareFullness(int node, int other, int more) {
         int ofTable = Long.compare(
@@ -79,7 +79,7 @@ final class ReplicaCounts {
                         (long) (nodes.carried(other) + more) * nodes.weight(node));
     }
 
-    /** Orders nodes by descending load; see {@link #compareFullness}. */
+    /** Orders nodes with the fullest first; see {@link #compareFullness}. */
     int fullestFirst(int node, int other) {
         return -compareFullness(node, other, 0);
     }

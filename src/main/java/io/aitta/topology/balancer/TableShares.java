@@ -39,7 +39,7 @@ final class TableShares {
                 carriers.add(node);
             }
         }
-        // In a zone, the nodes with the lowest load per weight come first, so that they are preferred.
+        // In a zone, the nodes with the fewest replicas per weight come first, so that they are preferred.
         carriers.sort(Comparator.<Integer>comparingInt(nodes::zoneOf)
                 .thenComparingDouble(node -> (double) nodes.carried(node) / weight(node))
                 .thenComparing(node -> node));

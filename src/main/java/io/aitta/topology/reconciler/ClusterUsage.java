@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The disk usage and the load that the nodes have measured, at one point in time. Nodes that did not respond are
+ * The disk usage and the traffic that the nodes have measured, at one point in time. Nodes that did not respond are
  * missing. Immutable.
  *
  * @param withIdleCore the nodes with enough idle CPU to run another busy partition
@@ -54,7 +54,7 @@ public record ClusterUsage(
         this(disks, partitions, withIdleCore, straddling, IndexReadiness.NONE);
     }
 
-    /** The size and load of a partition; empty if it has not been measured since its last split. */
+    /** The size and traffic of a partition; empty if it has not been measured since its last split. */
     public Optional<PartitionUsage> of(PartitionInfo partition) {
         return Optional.ofNullable(partitions.get(partition.id()))
                 .filter(usage -> usage.slots().equals(partition.slots()));

@@ -5,7 +5,7 @@ import io.aitta.common.SlotRange;
 import java.util.Optional;
 
 /**
- * The size and write load of a partition, as its primary has measured them.
+ * The size and write traffic of a partition, as its primary has measured them.
  *
  * @param slots the slots that the partition owned when it was measured. A measurement from before a split says nothing
  *     about the two halves

@@ -131,7 +131,7 @@ public final class Reconciler {
      *
      * @param up nodes that can be reached now, without those whose disks hang
      * @param unhealthy nodes that can be reached, but must not be given primaries
-     * @param usage disk usage and load, which must have been measured after the last move ended
+     * @param usage disk usage and traffic, which must have been measured after the last move ended
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
      * @param wallMillis Unix time in milliseconds, for display only

@@ -36,7 +36,7 @@ public final class SplitPolicy {
 
     /**
      * The number of partitions per node at which a table is spread well enough. The balancer counts whole replicas, so
-     * with fewer partitions its rounding would leave the nodes unevenly loaded.
+     * with fewer partitions its rounding would leave some nodes with much more data and traffic than others.
      */
     private static final int PARTITIONS_PER_NODE = 2;
 
@@ -55,7 +55,7 @@ public final class SplitPolicy {
         this.settings = settings;
     }
 
-    /** Whether sizes and loads matter now, so that {@link #wanted} must be called periodically. */
+    /** Whether sizes and traffic matter now, so that {@link #wanted} must be called periodically. */
     boolean isWatching(Topology topology) {
         return settings.automatic()
                 && !topology.moves().balancingPaused()
@@ -73,7 +73,7 @@ public final class SplitPolicy {
         var splits = new ArrayList<PlannedSplit>();
         for (TableInfo table : topology.tables()) {
             List<PartitionInfo> partitions = topology.partitionsOf(table.name());
-            // A table that splits only on command is treated as if nothing were known of its size and load.
+            // A table that splits only on command is treated as if nothing were known of its size and traffic.
             var usages = partitions.stream()
                     .filter(partition -> table.isSharded())
                     .flatMap(partition -> usage.of(partition).stream())

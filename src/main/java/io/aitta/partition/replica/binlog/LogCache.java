@@ -24,7 +24,7 @@ public final class LogCache {
 
     /**
      * The maximum number of entries of all replicas, because a young collection copies each cached entry while requests
-     * wait. Entries grow with the load, so a busy partition writes this many in about a third of a second.
+     * wait. Entries grow with the traffic, so a busy partition writes this many in about a third of a second.
      */
     static final int MAX_ENTRIES = 1_024;
 

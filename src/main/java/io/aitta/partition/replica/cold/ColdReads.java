@@ -18,14 +18,14 @@ import java.util.function.Supplier;
  * request that misses the caches is set aside, {@link IoThreads} {@link #prefetch} its rows, and the request runs again.
  * The design follows the swap threads of Redis-on-Rocks and Garnet's pending operations.
  *
- * <p>Loading is only a prefetch. It fills the caches, and the request then reads as it always does. The last attempt
- * may wait for the disk, up to its time limit, so a wrong guess or an eviction costs time, but not correctness.
+ * <p>A prefetch only fills the caches, and the request then reads as it always does. The last attempt may wait for the
+ * disk, up to its time limit, so a wrong guess or an eviction costs time, but not correctness.
  *
  * <p>There is one for each node. Thread-safe. Not final, because the simulator replaces the disk and the threads.
  */
 public class ColdReads {
     /**
-     * The replica whose rows are loaded.
+     * The replica whose rows are prefetched.
      *
      * @param stalls notices a read that hangs
      */
@@ -61,21 +61,21 @@ public class ColdReads {
     }
 
     /**
-     * Loads the rows that requests are likely to read. Does not block.
+     * Prefetches the rows that requests are likely to read. Does not block.
      *
-     * @param time no more rows are loaded when this time is up
-     * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
+     * @param time no more rows are read when this time is up
+     * @param then runs afterwards on an I/O thread, whether or not the prefetch has succeeded
      */
     public final void prefetch(
             Source replica, List<Trial> trials, Priority priority, PrefetchTime time, Runnable then) {
         prefetches.increment();
-        // One load may use all threads, because it can stand for the reads of many connections.
+        // One prefetch may use all threads, because it can stand for the reads of many connections.
         new RowPrefetch(replica, disk, executor(priority), threads.limit(), time, memory.claim(), then).start(trials);
     }
 
     /**
-     * The memory of all large loads and their trials. It is as much as large writes get, but a pool of its own, so that
-     * a load never makes a real request wait for memory.
+     * The memory of all large prefetches and their trials. It is as much as large writes get, but a pool of its own, so
+     * that a prefetch never makes a real request wait for memory.
      */
     public final WorkMemory memory() {
         return memory;
@@ -86,7 +86,8 @@ public class ColdReads {
     }
 
     /**
-     * How often requests were set aside since the node was started. Requests whose rows are loaded together count once.
+     * How often requests were set aside since the node was started. Requests whose rows are prefetched together count
+     * once.
      */
     public final long prefetches() {
         return prefetches.sum();

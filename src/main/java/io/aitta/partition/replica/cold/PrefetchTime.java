@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 
-/** How long a {@link RowPrefetch} may go on. Thread-safe. */
+/** How long a {@link RowPrefetch} may take. Thread-safe. */
 public final class PrefetchTime {
     private final LongSupplier clock;
 
@@ -25,8 +25,9 @@ public final class PrefetchTime {
     }
 
     /**
-     * For a write: its time limit from now on. A row that has to be loaded earns as much extra time as a row that a
-     * script changes, so by default a load ends after 5 s plus 1 ms for each row, and after a minute at the latest.
+     * For a write: its time limit from now on. A row that has to be read from the disk earns as much extra time as a
+     * row that a script changes, so by default a prefetch ends after 5 s plus 1 ms for each row, and after a minute at
+     * the latest.
      */
     public static PrefetchTime within(TimeLimit limit) {
         long begunNanos = limit.clock().getAsLong();

@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the rows of some requests, and loads them concurrently, in passes. Each pass runs the requests' {@link Trial}s
- * as if every row outside the heap were missing, and then reads all those rows at once. So the first pass of an HMGET
- * finds the hash's header, and the second finds all its fields.
+ * Finds the rows of some requests, and reads them into the caches concurrently, in passes. Each pass runs the requests'
+ * {@link Trial}s as if every row outside the heap were missing, and then reads all those rows at once. So the first
+ * pass of an HMGET finds the hash's header, and the second finds all its fields.
  *
  * <p>A trial always starts from the beginning, so each pass must get much further than the one before:
  *
@@ -36,13 +36,13 @@ import org.slf4j.LoggerFactory;
  *       the next pass it reads twice as many rows from the disk itself as it has used so far, before it guesses again.
  * </ul>
  *
- * <p>The load ends when every trial has run to its end without a guess, or when the {@link PrefetchTime} is up. No thread
- * waits for another: the thread that finishes a step last begins the next step.
+ * <p>The prefetch ends when every trial has run to its end without a guess, or when the {@link PrefetchTime} is up. No
+ * thread waits for another: the thread that finishes a step last begins the next step.
  */
 final class RowPrefetch {
     private static final Logger LOG = LoggerFactory.getLogger(RowPrefetch.class);
 
-    /** Trials do not guess in this pass, so that a load ends even if other writes keep changing what it needs. */
+    /** Trials do not guess in this pass, so that a prefetch ends even if other writes keep changing what it needs. */
     private static final int LAST_PASS = 16;
 
     /** Up to this pass, trials guess however few rows they find: a command needs a header, and then its elements. */
@@ -67,7 +67,7 @@ final class RowPrefetch {
     /** A trial reads its first few ranges itself, because finding out whether a range is cached costs an iterator. */
     private static final int UNCHECKED_RANGES = 8;
 
-    /** How many bytes of a guessed range are loaded: two blocks. The next pass reads the rest, if it needs more. */
+    /** How many bytes of a guessed range are read: two blocks. The next pass reads the rest, if it needs more. */
     private static final int RANGE_BYTES = 16 << 10;
 
     /**
@@ -114,8 +114,9 @@ final class RowPrefetch {
     private long keyBytes;
 
     /**
-     * @param maxTasks how many tasks the load may have queued or running, so that a large request does not starve the others
-     * @param keyMemory an empty claim, which the load closes
+     * @param maxTasks how many tasks the prefetch may have queued or running, so that a large request does not starve
+     *     the others
+     * @param keyMemory an empty claim, which the prefetch closes
      */
     RowPrefetch(
             ColdReads.Source replica,
@@ -240,8 +241,9 @@ final class RowPrefetch {
     }
 
     /**
-     * The rows as one trial sees them in one pass. A row that is neither in the heap nor loaded by an earlier pass is
-     * guessed to be absent, and is recorded for loading. Likewise, a range that is not cached is guessed to be empty.
+     * The rows as one trial sees them in one pass. A row that is neither in the heap nor prefetched by an earlier pass
+     * is guessed to be absent, and is read after this pass. Likewise, a range that is not cached is guessed to be
+     * empty.
      */
     private final class GuessedRows implements RowReader {
         private final RowReader rows = store.rows();

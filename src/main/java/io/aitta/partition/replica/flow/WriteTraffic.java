@@ -72,8 +72,8 @@ public final class WriteTraffic {
     }
 
     /**
-     * The hash slot that gets at least half of the sampled writes; empty if there is no such slot, or if the write load
-     * is low.
+     * The hash slot that gets at least half of the sampled writes; empty if there is no such slot, or if the write
+     * traffic is light.
      */
     public synchronized Optional<HotSlot> hotSlot() {
         if (samples.size() < MIN_SAMPLES

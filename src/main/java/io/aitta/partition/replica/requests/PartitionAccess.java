@@ -104,7 +104,7 @@ public interface PartitionAccess {
 
         /**
          * Whether the writes may exceed their deadline while the primary runs {@linkplain Write#hasScript a script}, or
-         * loads their rows.
+         * prefetches their rows.
          */
         public boolean getsOvertime() {
             return this == KEEP_TRYING;

@@ -186,7 +186,7 @@ final class CatchUpPolicy {
                         : estimate;
                 needsLimit = false;
                 if (!demand.isSlowed) {
-                    // Measure the write rate afresh: an operator may have reduced the load so that this transfer
+                    // Measure the write rate afresh: an operator may have reduced the traffic so that this transfer
                     // succeeds.
                     demand.rate.restartFromAverage();
                 }

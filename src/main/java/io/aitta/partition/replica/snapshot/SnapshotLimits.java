@@ -50,7 +50,7 @@ public final class SnapshotLimits {
 
     /**
      * @param hasSpace whether snapshots may use this many bytes of the disk; called on the threads for bulk work
-     * @param clients the load that the bandwidth {@link SnapshotSettings#AUTO} adapts to
+     * @param clients the client traffic that the bandwidth {@link SnapshotSettings#AUTO} adapts to
      */
     public SnapshotLimits(SnapshotSettings settings, LongPredicate hasSpace, SpareBandwidth.Clients clients) {
         this.maxSnapshots = settings.maxSnapshots();

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SpareBandwidth {
     /**
-     * The client load on which the estimate is based. The methods are called at most once in each interval, and must
+     * The client traffic on which the estimate is based. The methods are called at most once in each interval, and must
      * not block.
      */
     public interface Clients {

@@ -39,11 +39,16 @@ public final class MemoryBudget {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryBudget.class);
 
     /**
-     * For eviction, the memory of unauthenticated connections is rounded down to a multiple of this size. Among those
-     * with the most memory, the oldest of the address that has the most is evicted, so that a flood evicts its own.
+     * The granularity with which unauthenticated connections are compared when one must be evicted: their memory is
+     * rounded down to a multiple of this size. Among the largest, the oldest connection of the address with the most
+     * connections is evicted. So a flood of connections from one address evicts its own connections, and not those of
+     * other clients.
      */
     private static final int SIZE_CLASS_BYTES = 256 << 10;
-    /** The least that counts as a large consumer, so that a connection with one value in transit is not one. */
+    /**
+     * The minimum memory of a connection that counts as a large consumer. A connection with one ordinary value in
+     * transit stays below it.
+     */
     private static final int MIN_LARGE_BYTES = 1 << 20;
 
     private static final Comparator<Usage> OLDEST_LAST = Comparator.comparingLong(usage -> -usage.account.id);

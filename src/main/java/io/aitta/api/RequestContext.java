@@ -49,7 +49,10 @@ public final class RequestContext {
     /** When the request was read, on {@link System#nanoTime()}'s clock. */
     final long begunNanos;
 
-    /** Null unless the request has turned out to be of another kind than its operation suggests. */
+    /**
+     * Overrides the kind of the request's operation, as for a script that turns out to be a read; null if that kind
+     * applies.
+     */
     private volatile RequestMetrics.@Nullable Kind kind;
 
     private String clientAddress = "";
@@ -83,7 +86,10 @@ public final class RequestContext {
     /** See {@link RoutingSample#run}. */
     private @Nullable WriteRun run;
 
-    /** Whether the coordinator has responded. A read of several partitions usually does not get there. */
+    /**
+     * Whether the response came from the table's coordinator. A read of several partitions is usually served without
+     * the coordinator.
+     */
     private boolean hasCrossed;
 
     /** Whether the reply is nil, as that of a blocking command that has timed out. */
@@ -127,12 +133,14 @@ public final class RequestContext {
         return System.nanoTime() - begunNanos;
     }
 
-    /** For a transaction or script, which is a read unless {@link #countAsWrite} follows. */
+    /** Counts a transaction or script as a read, until {@link #countAsWrite} is called. */
     public void countAsRead() {
         kind = RequestMetrics.Kind.READ;
     }
 
-    /** Records that the request has taken the path of a write. A request that is no table traffic stays uncounted. */
+    /**
+     * Records that the request has taken the path of a write. This changes only a request that counts as a read so far.
+     */
     public void countAsWrite() {
         if (operation != null && kind() == RequestMetrics.Kind.READ) {
             kind = RequestMetrics.Kind.WRITE;
@@ -255,7 +263,10 @@ public final class RequestContext {
         run = sentWith;
     }
 
-    /** A cheap test, which is false only if no split would send the request to the coordinator. */
+    /**
+     * A cheap test of whether the request goes to the coordinator, now or after some split of its table. It may be true
+     * for a request that never would, but is never false for one that would.
+     */
     boolean mayCross() {
         return hasCrossed || run != null || slots != null && slots.firstBucket() != slots.lastBucket();
     }

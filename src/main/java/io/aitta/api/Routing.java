@@ -114,7 +114,8 @@ public final class Routing {
         if (error.retryMillis() == 0 && error.reason() != ErrorReason.SCAN_EXPIRED) {
             return false;
         }
-        // The load is read first, so that a switch between the two reads is not missed.
+        // Read the load before the routes. In the other order, a switch between the two reads would show in neither of
+        // them.
         var load = topology.loadOf(planned.name());
         var now = now();
         if (now.successorOf(planned).isPresent()) {
@@ -151,7 +152,10 @@ public final class Routing {
                         : CompletableFuture.failedFuture(failure));
     }
 
-    /** Leaves time for the attempt after the pause, so that the client gets its rejection and not a timeout. */
+    /**
+     * Whether the deadline leaves time for a pause and for another attempt. If not, the client should get the last
+     * rejection now, rather than a timeout later.
+     */
     public static boolean hasTimeForSwitch(long deadlineNanos) {
         return deadlineNanos - System.nanoTime() > TimeUnit.MILLISECONDS.toNanos(3 * RETRY_MILLIS);
     }

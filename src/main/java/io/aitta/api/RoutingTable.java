@@ -172,7 +172,9 @@ public final class RoutingTable {
         }
     }
 
-    /** The opposite of what {@link #requireInService} rejects. */
+    /**
+     * Whether {@link #requireInService} accepts the table: false only if the table exists, and a merge has paused it.
+     */
     boolean isInService(String name) {
         TableRoutes routes = tables.get(name);
         return routes == null || !routes.table.hasMerge();
@@ -234,8 +236,9 @@ public final class RoutingTable {
     }
 
     /**
-     * Builds the header of the response to a write. If the coordinator has evaluated the write, the header has the
-     * positions of its locks: a replica that has applied a lock serves no session read without the write's changes.
+     * Builds the header of the response to a write. If the coordinator has evaluated the write, the header has the log
+     * positions at which the partitions took the write's locks. That suffices for the client to read its own write: a
+     * replica that has applied such a lock holds back session reads of those keys until it has the write's changes.
      */
     public ResponseHeader header(long knownEpoch, PartitionId partition, long index, Outcome outcome) {
         if (!partition.isCoordinator() && outcome.getLockedAtCount() == 0) {
@@ -325,7 +328,10 @@ public final class RoutingTable {
             return table.getCreatedEpoch();
         }
 
-        /** Whether a load has created this generation after the table of that epoch. */
+        /**
+         * Whether a load has created this generation, later than the generation with the table epoch
+         * {@code earlierTableEpoch}.
+         */
         public boolean hasReplaced(long earlierTableEpoch) {
             return tableEpoch() > earlierTableEpoch && !table.getLoadSource().isEmpty();
         }
@@ -334,7 +340,10 @@ public final class RoutingTable {
             return ids.length;
         }
 
-        /** The most partitions that a generation had which a load has replaced; 0 if there was none. */
+        /**
+         * The highest number of partitions among the earlier generations that loads have replaced; 0 if there were
+         * none.
+         */
         public int formerPartitions() {
             return table.getFormerPartitions();
         }

@@ -41,7 +41,10 @@ public final class HeapPool {
         return usedBytes >= limitBytes;
     }
 
-    /** Whether twice the limit is in use. This bounds the users that may finish some work while the pool is full. */
+    /**
+     * Whether at least twice the limit is in use. Some users may finish their work while the pool is merely full, and
+     * this is the hard limit for them.
+     */
     public boolean isOverdrawn() {
         return usedBytes / 2 >= limitBytes;
     }

@@ -10,7 +10,10 @@ import java.util.function.ToLongFunction;
 public final class SizeLimits {
     private SizeLimits() {}
 
-    /** The limit for the cluster's own operations, and {@code aitta.limits.request-bytes} with values of 16 MiB. */
+    /**
+     * The request limit of an operation that carries none, such as the cluster's own operations. It is also the request
+     * limit that goes with a value limit of 16 MiB.
+     */
     public static final int DEFAULT_REQUEST = 64 << 20;
 
     /** The highest value of {@code aitta.limits.value-bytes}. */

@@ -81,9 +81,14 @@ public interface ClusterHealth {
     AutoCloseable subscribe(Runnable listener);
 
     /**
-     * Whether requests can be sent to the node's replicas. Requests use the same port as votes, so Pekko's failure
-     * detector has no say: nobody elects a successor for a connected primary, which must therefore get its requests.
-     * False for all nodes until this node has joined a cluster, because its users and tables may be outdated.
+     * Whether requests can be sent to the node's replicas.
+     *
+     * <p>Pekko's failure detector is ignored, because requests use the same port as Raft's messages. While a primary is
+     * connected on that port, no other primary is elected, so it must get the requests even if Pekko finds its node
+     * unreachable.
+     *
+     * <p>False for all nodes until this node has joined a cluster, because this node's view of the users and tables may
+     * be outdated until then.
      */
     default boolean isReachable(NodeId node) {
         return isConnected(node);

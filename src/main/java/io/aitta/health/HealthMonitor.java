@@ -45,9 +45,10 @@ public final class HealthMonitor implements ClusterHealth {
     private static final long SETTLE_NANOS = Duration.ofMillis(1_500).toNanos();
 
     /**
-     * A killed process closes its connections at once, but Pekko's failure detector takes about 3 s to notice. So for
-     * this long after a node's last heartbeat, Pekko's view is no evidence that the node is running. Together with
-     * {@link #SETTLE_NANOS}, the detector has 5 s before a dead node would be reported as a network fault.
+     * A killed process closes its connections at once, but Pekko's failure detector takes about 3 s to notice. In
+     * between, the node looks like a running node with broken links. So for this long after a node's last heartbeat,
+     * Pekko's view does not count as evidence that the node is running. With {@link #SETTLE_NANOS}, that gives the
+     * detector 5 s before a dead node would be reported as a network fault.
      */
     private static final long DETECTION_NANOS = Duration.ofMillis(3_500).toNanos();
 
@@ -76,7 +77,7 @@ public final class HealthMonitor implements ClusterHealth {
 
     private record View(List<Member> members, Evidence evidence, Map<NodeId, Verdict> verdicts) {}
 
-    /** Gets the changes of the nodes' health. */
+    /** The logger for changes of the nodes' health. */
     private final Logger changes;
 
     private final NodeId self;
@@ -145,7 +146,7 @@ public final class HealthMonitor implements ClusterHealth {
         this(self, process, disks, reconnect, nanos, log);
     }
 
-    /** @param changes gets the changes of the nodes' health, instead of the log */
+    /** @param changes the logger for changes of the nodes' health, in place of this class's own logger */
     public HealthMonitor(
             NodeId self, long process, Disks disks, Consumer<String> reconnect, LongSupplier nanos, Logger changes) {
         this.changes = changes;
@@ -289,7 +290,10 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    /** The connection from a node has just closed. Takes no lock, because clients ask for the node within milliseconds. */
+    /**
+     * The connection from a node has just closed. Takes no lock, so that {@link #isConnectionClosed} shows this at
+     * once: the node's clients ask where to go within milliseconds.
+     */
     public void connectionClosed(NodeId node) {
         closed.add(node);
     }
@@ -302,7 +306,10 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    /** @param isRefused whether the last attempt to connect to the node reached its machine, but not the node */
+    /**
+     * @param isRefused whether the last attempt to connect to the node was refused: its machine responded, but no
+     *     process listens on the port
+     */
     public void dialed(NodeId node, boolean isRefused) {
         if (isRefused) {
             refusing.add(node);
@@ -438,7 +445,8 @@ public final class HealthMonitor implements ClusterHealth {
                     .get()
                     .or(() -> networkFault.filter(current -> current.kind() == Fault.Kind.REMOVED))
                     .or(() -> reported)
-                    // Other nodes do not reach a node that is leaving, which must not look like a network fault.
+                    // Stopping takes precedence over a network fault, because a node that is leaving also looks
+                    // unreachable.
                     .or(() -> stopping)
                     .or(() -> networkFault)
                     .or(() -> slowDisk.fault(self));

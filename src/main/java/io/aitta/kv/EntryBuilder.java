@@ -175,7 +175,10 @@ public final class EntryBuilder {
         return rows.isOperationSlow();
     }
 
-    /** Whether the current operation, if it may stop at any point, has had a reason to stop early. */
+    /**
+     * Whether the current operation should stop now, if it is one that may stop at any point, such as the removal of
+     * expired keys.
+     */
     boolean shouldYield() {
         return keys.shouldYield();
     }

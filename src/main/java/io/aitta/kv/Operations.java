@@ -144,7 +144,10 @@ public final class Operations {
         return Outcome.KindCase.forNumber(WireFormat.getTagFieldNumber(tag));
     }
 
-    /** Whether a serialized {@code Outcome} is a rejection, of its operation or of the whole batch, or was set aside. */
+    /**
+     * Whether a serialized {@code Outcome} says that its operation has had no effect, because the operation or its
+     * whole batch was rejected, or because the operation was set aside.
+     */
     public static boolean isRejection(byte[] outcome) {
         var kind = kindOf(outcome);
         return kind == Outcome.KindCase.REJECTED

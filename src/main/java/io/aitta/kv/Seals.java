@@ -32,7 +32,10 @@ public final class Seals {
         return Rejected.outcome(ErrorReason.TABLE_PAUSED, message(level));
     }
 
-    /** Whether the message of a TABLE_PAUSED is that of a seal against writes only, which lasts as long as a merge copies. */
+    /**
+     * Whether the message of a TABLE_PAUSED error comes from a seal that rejects only writes. Such a seal lasts for as
+     * long as a merge copies the table.
+     */
     public static boolean isOfWritesOnly(String message) {
         return message.endsWith(message(SealLevel.SEAL_LEVEL_WRITES));
     }

@@ -51,7 +51,10 @@ public enum WriteDelay {
     /** The entry has reached a limit, or has no capacity for a waiter that must be served before the write. */
     ENTRY_FULL(Resumer.NEXT_ENTRY),
 
-    /** The write sets expiry times, and the expired keys that earlier writes owe must be removed first. */
+    /**
+     * The write sets expiry times, and the primary must first remove expired keys, to keep up with the expiry times
+     * that earlier writes have set: see {@link ExpiryDebt}.
+     */
     EXPIRY_DEBT(Resumer.NEXT_ENTRY),
 
     /**
@@ -97,13 +100,16 @@ public enum WriteDelay {
     /** The attempt was rejected for a temporary reason, such as an election or a full queue. */
     UNAVAILABLE(Resumer.SWEEP),
 
-    /** This node reaches no majority, a disk hangs, or the partition is unknown. Not every caller waits for the end. */
+    /**
+     * This node reaches no majority, a disk hangs, or the partition is unknown. Depending on its write policy, a write
+     * fails at once or waits for the outage to end.
+     */
     OUTAGE(Resumer.SWEEP),
 
     /** The outcome of an attempt is unknown. The batch is sent again unchanged, and is deduplicated by the primary. */
     IN_DOUBT(Resumer.NEXT_BATCH),
 
-    /** A further attempt has not settled a batch that is {@link #IN_DOUBT}. */
+    /** A batch that was {@link #IN_DOUBT} has been sent again, and its outcome is still unknown. */
     STILL_IN_DOUBT(Resumer.SWEEP);
 
     /** What ends a delay. The resumer also determines where the write waits. */

@@ -66,7 +66,8 @@ record ClusterLink(
                 portOf(system),
                 base.security().nodeTls(),
                 () -> view.current().nodes().size());
-        // This precedes the replicas, which would otherwise trim their binlogs by the retention of the file.
+        // Apply the cluster's settings before the replicas start. Otherwise the replicas would trim their binlogs by
+        // the retention in the configuration file, which the cluster's value may override.
         base.opened(view.subscribe(topology -> base.live().setClusterValues(topology.settings())));
         var addresses = RememberedAddresses.load(base.self(), node, portOf(system), view.current(), file);
         var monitor = monitorHealth(base, system);

@@ -124,8 +124,9 @@ final class Lifecycle implements AutoCloseable {
     }
 
     /**
-     * An actor system never terminates while one of its actors is stuck, so a shutdown must not wait for that. The fault
-     * is polled, because it may be found only during the shutdown.
+     * Lets the node stop even if a replica is stuck. An actor system never terminates while one of its actors is stuck,
+     * so {@link #awaitEnd} then returns {@link End.Stuck} instead of waiting. The fault is polled, because it may be
+     * detected only during the shutdown.
      */
     void endDespiteStuckReplica(Supplier<Optional<Fault>> fault) {
         var actors = Objects.requireNonNull(system);

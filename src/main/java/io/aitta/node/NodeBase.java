@@ -133,11 +133,14 @@ record NodeBase(
         });
     }
 
-    /** The files that are unusable now, including the configuration, and whom this node trusts. */
+    /**
+     * Reports which of the node's files are unusable now, including its configuration, and which certificates the node
+     * trusts.
+     */
     SecurityReport filesReport() {
         var report = security.report().toBuilder();
         if (live.hasRejectedFiles()) {
-            // The reason may quote a secret, and the owner of any token can read this.
+            // Leave out the reason. It may quote a secret, and any client with a token can read this report.
             report.addUnusableFiles("its configuration is invalid, and the node's log says why (the node reads it"
                     + " again at the next SIGHUP)");
         }

@@ -73,8 +73,8 @@ final class ActiveOrchestrator extends Phase {
     /** Whether the sender of the admin command in {@link #work} already got a response, because its deadline came. */
     private boolean hasResponded;
 
-    // Whether a topology epoch was written since this orchestrator started. After that, an unfinished write of an
-    // earlier orchestrator can no longer succeed.
+    // Whether a topology epoch was written since this orchestrator started. From then on, an unfinished write of an
+    // earlier orchestrator can no longer succeed, because its compare-and-set expects an older epoch.
     private boolean hasWritten;
 
     private sealed interface Work {
@@ -322,7 +322,8 @@ final class ActiveOrchestrator extends Phase {
         }
         int bytes = TopologyCodec.encode(changed.next()).length;
         if (bytes > MetaStore.MAX_TOPOLOGY_BYTES) {
-            // Such a write would be retried for ever, and block the command that makes the topology smaller.
+            // Reject the change here. Its write would fail and be retried for ever, and so would block even a command
+            // that makes the topology smaller.
             String message = "the topology would have " + bytes + " bytes, and the limit is "
                     + MetaStore.MAX_TOPOLOGY_BYTES + "; drop a table, or use fewer partitions or replicas";
             log().error("A change was rejected: {}", message);

@@ -128,7 +128,10 @@ public final class ClusterFile implements AutoCloseable {
         }
     }
 
-    /** The last cached topology; empty if there is none or it is corrupt. It only speeds up startup. */
+    /**
+     * The last topology that the node has stored; empty if there is none or the file is corrupt. The node then starts
+     * without a topology, and must get one from the cluster.
+     */
     public synchronized Optional<Topology> cachedTopology() {
         try {
             return read(topologyFile).map(TopologyCodec::decode);

@@ -51,7 +51,10 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     /** The maximum size of the sentences that describe one epoch. Further changes are only counted. */
     private static final int MAX_DESCRIPTION_BYTES = 32_000;
 
-    /** The maximum size of an encoded topology. It shares one operation with its description and the keys. */
+    /**
+     * The maximum size of an encoded topology. One write to {@code _meta} must hold the topology, the description of
+     * its changes, and their keys.
+     */
     static final int MAX_TOPOLOGY_BYTES = 800_000 - MAX_DESCRIPTION_BYTES - 1_000;
 
     private static final byte[] HEAD = "head".getBytes(StandardCharsets.UTF_8);

@@ -9,8 +9,8 @@ public sealed interface Input {
     /**
      * Bootstraps the group with this membership. Does nothing if the replica knows a membership already.
      *
-     * @param after the group's primaries have later terms than this one, which matters if it replaces another group. It must be
-     *     the same on all initial voters
+     * @param after all primaries of the group will have later terms than this term, which matters if the group replaces
+     *     another one. All initial voters must pass the same term
      */
     record Bootstrap(Membership membership, Term after) implements Input {
         public Bootstrap(Membership membership) {
@@ -48,8 +48,9 @@ public sealed interface Input {
     /**
      * The timer for {@link RaftNode#wakeAtNanos()} has fired. Early, late or spurious wake-ups are harmless.
      *
-     * @param dueNanos the time for which the timer was set. Only timeouts up to this time expire. A later timeout may
-     *     have passed while this input was queued, but the response that it waits for may be queued behind this input
+     * @param dueNanos the time for which the timer was set. Only the timeouts that are due by this time expire. A later
+     *     timeout may have passed while this input waited in the mailbox, but it must not expire yet: the response that
+     *     would cancel it may be in the mailbox too, behind this input
      */
     record WakeUp(long dueNanos) implements Input {
         /** A wake-up at which every timeout that has passed expires. */
@@ -83,7 +84,7 @@ public sealed interface Input {
      * The majority is permanently lost: make this replica the whole group, and start an election. Entries that only
      * other replicas had are lost. Declined if this replica has no data, or is the only voter already.
      *
-     * @param after the new recovery epoch is later than that of this term too
+     * @param after the new recovery epoch is later than both the replica's own recovery epoch and that of this term
      */
     record Recover(Term after) implements Input {}
 

@@ -111,9 +111,12 @@ public final class PersistentState {
     }
 
     /**
-     * Whether a snapshot may end before this log starts. This happens if the disk was restored, or if the group was
-     * recovered by force with a shorter log than this one. The snapshot may then end in an earlier recovery epoch too:
-     * the new primary may need this replica's acknowledgement for its first entry.
+     * Whether a snapshot may be installed although it ends before the base of this log, which takes the replica back to
+     * an earlier index. This happens if the disk was restored, or if the group was recovered by force from a shorter
+     * log than this one.
+     *
+     * <p>After such a recovery, the snapshot may itself still end in an earlier recovery epoch, because the new primary
+     * may need this replica's acknowledgement before it can commit its first entry.
      */
     boolean mayGoBackTo(Term lastOfSnapshot) {
         return voteLost.isPresent()

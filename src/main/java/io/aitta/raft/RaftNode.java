@@ -48,7 +48,10 @@ public final class RaftNode {
     private final EntryReceiver entries;
     private final SnapshotReceiver snapshots;
     private Status.Role role = Status.Role.SECONDARY;
-    /** The primary of the persisted term, if known. */
+    /**
+     * The primary of the persisted term, if known. During a step that enters a newer term, it is already the primary of
+     * that term.
+     */
     private Optional<NodeId> knownPrimary = Optional.empty();
     /**
      * Whether the last message of {@link #knownPrimary} arrived while its node was reported unreachable. That message
@@ -78,8 +81,8 @@ public final class RaftNode {
     /** See {@link Input.StoreFlushed#snapshotTo}. Never after the checkpoint. */
     private LogIndex snapshotTo = LogIndex.ZERO;
     /**
-     * The index of the second newest checkpoint. A peer that becomes unreachable now was still connected at that
-     * checkpoint, so this is the estimate for {@link #absentAfter}.
+     * The index of the second newest checkpoint. A peer that is found unreachable now was presumably still connected at
+     * that checkpoint, so {@link #absentAfter} assumes that the peer has all entries up to this index.
      */
     private LogIndex earlierCheckpoint;
     /** For each member that is unreachable, an estimate of the index after which it lacks entries. */
@@ -584,8 +587,8 @@ public final class RaftNode {
             join(after, ready);
             ready.events().add(new BinlogEvent.Bootstrapped(membership));
             if (after.isNewerThan(Term.ZERO) && state.log().lastIndex().equals(LogIndex.ZERO)) {
-                // Only a log that ends in the current recovery epoch may lead. All initial voters write this same
-                // entry.
+                // A replica may be elected only if its log ends in the current recovery epoch, so the log needs a first
+                // entry. All initial voters write this same entry.
                 var first = new Entry(LogIndex.ZERO.next(), after, new Command.ChangeMembership(membership));
                 ready.events().add(new BinlogEvent.Appended(List.of(first)));
             }

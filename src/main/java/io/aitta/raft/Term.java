@@ -28,10 +28,10 @@ public record Term(long value) implements Comparable<Term> {
     }
 
     /**
-     * The term with which a replica starts the next recovery epoch. Its offset in that recovery epoch is taken from the
-     * last term of the replica's log. So if two replicas start the recovery epoch independently, their new terms are
-     * ordered like the last terms of their logs. The new terms are equal only if the last terms are, in which case logs
-     * of equal length are identical.
+     * The term with which a replica starts the next recovery epoch. The term's offset within that recovery epoch is the
+     * offset of the last term in the replica's log. <p>Suppose that two replicas are recovered independently, and enter
+     * the same recovery epoch. Their new terms are then ordered like the last terms of their logs. They get the same
+     * new term only if their logs end in the same term, and two such logs of equal length are identical.
      */
     public Term inNextRecoveryEpoch(Term lastOfLog) {
         return new Term((recoveryEpoch() + 1) * RecoveryEpochs.TERMS + lastOfLog.value % RecoveryEpochs.TERMS);
@@ -41,7 +41,10 @@ public record Term(long value) implements Comparable<Term> {
         return recoveryEpoch() < other.recoveryEpoch();
     }
 
-    /** At least the number of forced recoveries before this term. A recovery may skip epochs. */
+    /**
+     * The recovery epoch of this term. It is at least the number of forced recoveries so far, and may be higher,
+     * because a recovery may skip epochs.
+     */
     public long recoveryEpoch() {
         return RecoveryEpochs.ofTerm(value);
     }

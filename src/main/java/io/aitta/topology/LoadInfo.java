@@ -23,7 +23,10 @@ public final class LoadInfo extends RecordView<LoadRecord> {
         partitions = record.getPartitionsList().stream().map(PartitionInfo::new).toList();
     }
 
-    /** @param keepsOptions whether the switch keeps the options that the table has then */
+    /**
+     * @param keepsOptions whether the new generation takes over the options that the old one has at the time of the
+     *     switch
+     */
     public static LoadInfo of(TableLoad load, List<PartitionInfo> partitions, boolean keepsOptions) {
         return new LoadInfo(LoadRecord.newBuilder()
                 .setLoad(load)
@@ -63,12 +66,15 @@ public final class LoadInfo extends RecordView<LoadRecord> {
         return message().getMode() == LoadMode.LOAD_MODE_MERGE;
     }
 
-    /** Identifies the rows. The loads of one restore have the same source. */
+    /** Identifies where the loaded rows come from. All loads of one restore have the same source. */
     public String source() {
         return table.message().getLoadSource();
     }
 
-    /** Whether the table may be sealed for this load. */
+    /**
+     * Whether this load may have sealed the generation that is in service: a merge does so from its start, and any
+     * other load during its switch.
+     */
     public boolean pausesTable() {
         return isMerge() || switchEpoch() != 0;
     }
@@ -91,12 +97,18 @@ public final class LoadInfo extends RecordView<LoadRecord> {
         return epoch == switchEpoch() || isMerge() && epoch == generation();
     }
 
-    /** Whether the old generation went through a forced recovery since {@link #sealing}, which may have lost a seal. */
+    /**
+     * Whether the old generation has gone through a forced recovery since {@link #sealing}. Such a recovery can lose
+     * log entries, and with them a seal.
+     */
     public boolean mayHaveLostSeal(TableInfo old) {
         return old.message().getRecoveries() != record.getSealedRecoveries();
     }
 
-    /** Returns a copy that relies on the seals of this table from now on. */
+    /**
+     * Returns a copy that remembers the old generation's count of recoveries at the time of sealing it: see
+     * {@link #mayHaveLostSeal}.
+     */
     public LoadInfo sealing(TableInfo old) {
         return new LoadInfo(record.toBuilder()
                 .setSealedRecoveries(old.message().getRecoveries())

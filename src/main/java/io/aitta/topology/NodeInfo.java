@@ -167,7 +167,8 @@ public final class NodeInfo extends RecordView<NodeRecord> {
     }
 
     /**
-     * Whether the node has a cluster endpoint. The placeholder that stands for lost nodes in a forced cluster has none.
+     * Whether the node has a cluster endpoint. It has none if it is only a placeholder for the lost nodes, after
+     * {@code --force-new-cluster}.
      */
     public boolean hasAddress() {
         return !message().getClusterEndpoint().isEmpty();
@@ -189,7 +190,10 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return known.isDeclaredLost() ? node.declaredLost() : node;
     }
 
-    /** The record of this node when a new cluster leaves it behind, with the zone and weight set by administrators. */
+    /**
+     * Returns the record that remembers this node when a forced new cluster continues without it. The record keeps the
+     * zone and the weight if an administrator has set them.
+     */
     RemovedNodeRecord.Builder asRemoved() {
         var removed = RemovedNodeRecord.newBuilder().setNode(id.value()).setIncarnation(incarnation());
         if (record.getZoneOverridden()) {
@@ -199,8 +203,9 @@ public final class NodeInfo extends RecordView<NodeRecord> {
     }
 
     /**
-     * Returns a copy with the overrides of the former node with this id, which a new cluster has left behind. A
-     * configured zone takes precedence, because the id may now be that of a machine in another region.
+     * Returns a copy with the weight and the zone that administrators had set for the former node with this id, before
+     * a forced new cluster continued without that node. A zone in this node's configuration takes precedence, because
+     * the id may now belong to a machine in another region.
      */
     public NodeInfo withOverridesOf(RemovedNodeRecord former) {
         NodeInfo node = former.hasWeight() ? withWeight(former.getWeight()) : this;

@@ -152,10 +152,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
     }
 
     /**
-     * Returns an empty Raft group on other nodes that takes the place of this one. Its terms are above all terms of this
-     * one, so the table's partitions accept the turns of a replaced coordinator.
+     * Returns an empty Raft group on other nodes that takes the place of this one. All terms of the new group are above
+     * those of this one. So if the group is a table's coordinator, the partitions accept its turns.
      *
-     * @param table its table, {@linkplain TableInfo#afterReplacedCoordinator after} the replacement
+     * @param table the partition's table, as {@link TableInfo#afterReplacedCoordinator} has returned it
      */
     public PartitionInfo replacedOn(List<NodeId> voters, TableInfo table) {
         Term first = Term.firstOfRecoveryEpoch(table.message().getRecoveries());

@@ -25,8 +25,9 @@ import java.util.stream.Collectors;
  *       must hear from each of its {@link #possibleSuccessors} ({@code RegionFence}).
  * </ol>
  *
- * The second promise ends where it would cost the availability that a majority gives. It does not cover a former
- * cluster that has kept running, nor survivors that are not among a node's possible successors.
+ * The second promise has two limits, without which a majority of the nodes could not serve on its own. It does not
+ * cover the nodes of a former cluster that have kept running, nor a takeover by nodes that are not among a node's
+ * possible successors.
  */
 public record Regions(Topology topology) {
     /** The minimum number of voters with which a partition keeps its majority while one of them restarts. */
@@ -81,10 +82,13 @@ public record Regions(Topology topology) {
     }
 
     /**
-     * The nodes that {@code self} must suspect of having replaced the cluster by a failover while it was down. These
-     * are all other nodes, whichever replicas they should hold, because a node keeps its replicas for as long as it
-     * is cut off. There are two exceptions. The nodes of the voters' regions do not suspect each other, so that a majority
-     * of them can start after a power failure. And no node waits for one that is known to be lost.
+     * The nodes that may have replaced the cluster by a failover while {@code self} was down, so that {@code self} must
+     * hear from them when it starts.
+     *
+     * <p>In principle these are all other nodes. The topology's placement of replicas does not narrow that down,
+     * because a node that is cut off keeps replicas that have since been moved away. There are two exceptions. The
+     * nodes in the voters' regions do not wait for each other, so that a majority of them can start after a power
+     * failure. And no node waits for a node that is known to be lost.
      */
     public SortedSet<NodeId> possibleSuccessors(NodeId self) {
         Set<String> regions = ofVoters();

@@ -239,8 +239,9 @@ public final class TableInfo extends RecordView<TableRecord> {
     }
 
     /**
-     * Returns a copy to which the Redis clients of the generation that it replaces can still connect. It keeps the Sentinel
-     * master names of that generation's partitions, and its Redis mode, which says how clients find their node.
+     * Returns a copy to which the Redis clients of {@code old}, the generation that this one replaces, can still
+     * connect. The copy keeps the Sentinel master names of the old partitions. It also keeps the old Redis mode
+     * (Cluster or standalone), because clients are configured for that mode.
      */
     public TableInfo reachedLike(TableInfo old) {
         RedisMode mode = old.message().getOptions().getRedisMode();
@@ -269,7 +270,8 @@ public final class TableInfo extends RecordView<TableRecord> {
     }
 
     /**
-     * Advances the recovery count by two: once for the replacement, and once because a forced topology may not know of
+     * Advances the table's count of recoveries by two, for the replacement of its coordinator. One step is for the
+     * replacement itself. The other is a safety margin: after {@code --force-new-cluster}, the topology may not know of
      * an earlier recovery of the old coordinator.
      */
     public TableInfo afterReplacedCoordinator() {

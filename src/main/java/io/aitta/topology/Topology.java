@@ -294,7 +294,10 @@ public final class Topology {
                 .filter(partition -> partition.id().equals(id));
     }
 
-    /** The unfinished loads, sorted by table. Only the methods that say so include their generations. */
+    /**
+     * The unfinished loads, sorted by table. The other methods of this class leave out the hidden generations that
+     * these loads are filling, unless their comments say otherwise.
+     */
     public Collection<LoadInfo> loads() {
         return Collections.unmodifiableCollection(loads.values());
     }
@@ -308,7 +311,10 @@ public final class Topology {
         return load(id.table()).filter(load -> load.generation() == id.tableEpoch());
     }
 
-    /** The generation of a table to which a partition belongs, which may be that of a load. */
+    /**
+     * The generation of its table to which a partition belongs: the one in service, or the hidden one of an unfinished
+     * load.
+     */
     public Optional<TableInfo> generationOf(PartitionId id) {
         return table(id.table())
                 .filter(table -> table.createdEpoch().value() == id.tableEpoch())
@@ -323,8 +329,9 @@ public final class Topology {
     }
 
     /**
-     * Whether a partition may ignore the seal of a topology epoch, because the load was cancelled or its attempt to switch was
-     * aborted. No later switch relies on that seal, so this is safe however old this topology is.
+     * Whether a partition may ignore the seal of a topology epoch, because the load was cancelled or its attempt to
+     * switch was aborted. A later attempt to switch sets a new seal with a later epoch. So a seal that is withdrawn
+     * stays withdrawn, and a true result is right even if this topology is outdated.
      */
     public boolean isSealWithdrawn(PartitionId id, long sealEpoch) {
         return epoch.value() >= sealEpoch

@@ -75,7 +75,7 @@ public final class TopologyBuilder {
      * stays in the topology.
      */
     public TopologyBuilder removeDirectoryOf(NodeId id) {
-        // The Raft groups of a load never change their members.
+        // The Raft groups of a load never change their members, so a load cannot continue without one of its nodes.
         cancelLoads(load -> load.isOn(id), "node " + id + " has lost its replicas");
         String incarnation = requireNonNull(nodes.get(id)).incarnation();
         if (!base.isRemoved(incarnation)) {
@@ -163,7 +163,9 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Removes loads with their generations, and describes that. */
+    /**
+     * Removes the selected loads with their hidden generations, and adds a sentence for each to the topology's history.
+     */
     public TopologyBuilder cancelLoads(Predicate<LoadInfo> which, String why) {
         for (LoadInfo load : loads.values().stream().filter(which).toList()) {
             removeLoad(load.name()).describe("the load of table '%s' was cancelled: %s", load.name(), why);
@@ -181,7 +183,7 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Changes an existing partition, which may be that of a load. */
+    /** Changes an existing partition, which may belong to the hidden generation of a load. */
     public TopologyBuilder update(PartitionId id, UnaryOperator<PartitionInfo> change) {
         LoadInfo load = loads.get(id.table());
         if (load != null && load.generation() == id.tableEpoch()) {

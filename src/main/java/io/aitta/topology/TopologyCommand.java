@@ -88,7 +88,7 @@ public sealed interface TopologyCommand {
 
     /**
      * @param goal the number of partitions that the table should reach; 0 if this split is not one of a series
-     * @param reason a phrase for the topology's history, such as "for its size"
+     * @param reason a phrase for the topology's history, such as "for its load"
      */
     record PlannedSplit(PartitionId partition, int goal, String reason) {}
 

@@ -47,7 +47,10 @@ public final class RowLayout {
     /** The length of the prefix of every row key: one byte for the bucket and one for the row type. */
     public static final int PREFIX_BYTES = 2;
 
-    /** The length of the generation, with which the metadata and the row names of most collections begin. */
+    /**
+     * The length of a collection's generation: the lowest bytes of the version at which the collection was created. In
+     * most types of collections, the metadata and the row names begin with it.
+     */
     public static final int GENERATION_BYTES = Short.BYTES;
 
     /** Compares row keys without their bucket and type, to merge the rows of one type from several buckets. */

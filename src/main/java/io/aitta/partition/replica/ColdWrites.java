@@ -260,7 +260,7 @@ final class ColdWrites implements Deferral {
             readSessions();
         } catch (StoreException failure) {
             // The evaluator reads the sessions itself, and reports the failure.
-            LOG.debug("The sessions of {} were not loaded", local.id(), failure);
+            LOG.debug("The sessions of {} were not prefetched", local.id(), failure);
         } finally {
             local.isPrefetchingSessions = false;
             local.actor().tell(Replica.Signal.NEXT_BATCH);

@@ -85,7 +85,10 @@ public final class LocalReplica implements SnapshotSource {
 
     /** Whether writes must wait until {@link ColdWrites} has prefetched the rows of the write sessions. */
     volatile boolean isPrefetchingSessions;
-    /** Whether reads wait in the {@link ReadQueue} for the release of a lock, so that the coordinator must yield. */
+    /**
+     * Whether reads wait in the {@link ReadQueue} for a locked key. The partition then leaves a gap between the locks
+     * of two turns of the coordinator, so that these reads can be served.
+     */
     volatile boolean readsWaitAtLock;
 
     @SuppressWarnings("NullAway.Init") // See logStarted.

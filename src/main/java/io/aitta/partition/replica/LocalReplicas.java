@@ -118,7 +118,10 @@ public final class LocalReplicas {
         hasSentSnapshot.set(true);
     }
 
-    /** Whether a chunk of a snapshot was sent since the last call. It saves visiting thousands of idle replicas. */
+    /**
+     * Returns whether a replica has sent a chunk of a snapshot since the last call, and resets that flag. If not, the
+     * caller need not visit thousands of idle replicas.
+     */
     public boolean takeSnapshotActivity() {
         return hasSentSnapshot.getAndSet(false);
     }
@@ -147,7 +150,10 @@ public final class LocalReplicas {
         lostListeners.add(listener);
     }
 
-    /** Keeps the primaries from popping elements for the blocked clients of a node that may have died. */
+    /**
+     * Makes the primaries on this node forget the blocked clients of a node that may have died. Otherwise they could
+     * pop elements that no client will receive.
+     */
     public void tellConnectionLost(NodeId node) {
         for (var replica : replicas.values()) {
             if (replica.isPrimary()) {

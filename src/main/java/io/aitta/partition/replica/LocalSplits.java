@@ -56,8 +56,8 @@ public final class LocalSplits {
 
     /**
      * The next split to append to a partition's log; empty unless the partition owns more slots than the topology gives
-     * it. The check is cheap if no split is due. The child also gets the slots of its own future children, and passes
-     * them on by later splits.
+     * it. The check is cheap if no split is due. If the topology has split the child again already, the child first
+     * gets the slots of its own children too, and passes them on by splits of its own.
      */
     public Optional<Split> due(PartitionId id, SlotRange owned) {
         return find(id).filter(wanted -> wanted.slots().last() < owned.last())

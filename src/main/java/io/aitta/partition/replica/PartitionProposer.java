@@ -27,8 +27,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link Proposer} of a partition with keys. It ties an {@link Evaluator}, which reads the primary's own uncommitted
- * entries, to one term. Not final, because the simulator has a subclass that breaks the rules, to prove that it would notice.
+ * The {@link Proposer} of a partition with keys. It ties an {@link Evaluator}, which reads the primary's own
+ * uncommitted entries, to one term. Not final, because the simulator plants bugs in a subclass, to prove that its
+ * checks find them.
  */
 class PartitionProposer implements Proposer {
     private static final Duration ASKED_LANES_INTERVAL = Duration.ofMillis(100);
@@ -97,7 +98,7 @@ class PartitionProposer implements Proposer {
         return isSplitting;
     }
 
-    /** No lock may span a split. */
+    /** A partition must not split while any of its keys is locked. */
     @Override
     public boolean maySplit(Status status) {
         return mayEvaluate(status)
@@ -113,7 +114,7 @@ class PartitionProposer implements Proposer {
 
     @Override
     public void onDeclined() {
-        // A batch is evaluated only when the log takes its entry.
+        // Nothing to undo: a batch is evaluated only after the log has agreed to take its entry.
     }
 
     @Override
@@ -211,7 +212,7 @@ class PartitionProposer implements Proposer {
         }
     }
 
-    /** Keeps a timer running while the primary waits for a sign of life from a lane with blocked clients. */
+    /** Keeps a timer running while the primary waits for a lane with blocked clients to respond to a liveness check. */
     private void watchAskedLanes() {
         if (evaluator != null && evaluator.hasAskedLane()) {
             context.schedule(Timer.ASKED_LANES, ASKED_LANES_INTERVAL, this::checkAskedLanes);
@@ -219,8 +220,8 @@ class PartitionProposer implements Proposer {
     }
 
     /**
-     * Drops the lanes that have not responded in time to the request for a sign of life. If the blocked clients of
-     * other lanes can be served now, an entry is evaluated for them.
+     * Drops the lanes that have not responded in time to a liveness check. If the blocked clients of other lanes can be
+     * served now, an entry is evaluated for them.
      */
     private void checkAskedLanes() {
         if (evaluator == null) {

@@ -29,11 +29,14 @@ interface Proposer {
      * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the write's operations
      */
     record Evaluated(Replica.Write write, long sinceNanos, List<byte[]> outcomes) {
-        /** @param timed of the whole entry */
+        /**
+         * @param timed the execution times of the whole entry, of which the response gets those of this write's
+         *     operations
+         */
         void respond(long index, @Nullable WriteStages stages, List<Evaluator.Timed> timed) {
             Map<Integer, Long> executionNanos = stages == null || timed.isEmpty() ? Map.of() : new HashMap<>();
             for (int i = 0; stages != null && i < timed.size(); i++) {
-                // Arrays are equal only to themselves.
+                // indexOf compares arrays by identity, so it finds the operation only if it belongs to this write.
                 int position = write.operations().indexOf(timed.get(i).operation());
                 if (position >= 0) {
                     executionNanos.put(position, timed.get(i).nanos());
@@ -46,7 +49,8 @@ interface Proposer {
     /**
      * A log entry and the writes in it.
      *
-     * @param entry the serialized effects; null if the batch had only polls, and there is nothing to tell them yet
+     * @param entry the serialized effects; null if no entry is needed, because the batch had only polls for blocked
+     *     clients, and none of them has a result yet
      * @param rest the writes that were not evaluated, because they did not fit into the entry
      * @param expiredKeys the number of expired keys that the entry removes
      * @param timed see {@link Evaluator.Result#timed}
@@ -78,7 +82,8 @@ interface Proposer {
     /**
      * Evaluates as many of the writes as fit into one log entry, in order. The caller must append the entry to the log.
      *
-     * @return empty if the evaluation takes longer. The proposer then keeps the batch, and later sends it to the log again
+     * @return empty if the evaluation cannot finish during this call, as when a coordinator must first lock keys. The
+     *     proposer then keeps the batch, and later sends it to the log again
      */
     Optional<Proposal> propose(ReplicaLog.Propose batch, Status status);
 

@@ -168,7 +168,7 @@ final class RaftDriver {
 
     /**
      * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, or for
-     * {@link Participation#liftFence}, and none of its timeouts runs meanwhile.
+     * {@link Participation#liftFence}, and Raft gets no wake-up meanwhile, so none of the election's timeouts expires.
      */
     LogAction onWakeUp(long dueNanos) {
         timerAt = Long.MAX_VALUE;

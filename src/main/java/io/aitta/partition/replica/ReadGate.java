@@ -186,7 +186,8 @@ public final class ReadGate {
     /** Like {@link #waitsForLock}, for the locks of a snapshot. */
     public static boolean meetsLock(Query query, ReadLevel level, LockedKeys locked) {
         if (query instanceof ScanQuery scan) {
-            // A backup reads everything, and completes the transactions that it finds from the binlog.
+            // The scan of a backup ({@code everything}) does not wait for locks. The backup completes the unfinished
+            // transactions that it finds from the binlog.
             return scan.snapshot().isEmpty()
                     && !scan.everything()
                     && ReadLocks.holdsBack(locked, scan.selection(), level);
@@ -261,7 +262,8 @@ public final class ReadGate {
             outcomes.add(outcome);
             bytes += outcome.getSerializedSize();
             if (gets.get(outcomes.size() - 1).hasAttempt() && !outcome.hasAttempt()) {
-                // The declined request may write, and the later requests of its connection must see that write.
+                // The replica has declined this read attempt, because the request may write. Stop here: the later
+                // requests of its connection must see that write.
                 break;
             }
         } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && now - begun < TIME_SLICE_NANOS);
@@ -304,8 +306,9 @@ public final class ReadGate {
     }
 
     /**
-     * Whether a read must be rejected because the next generation of the table may be in service. A read that only asks for a
-     * position in this log, or for nothing, is still right.
+     * Whether a read must be rejected because the partition is sealed, so that the next generation of the table may be
+     * in service and have newer data. This applies only to strong reads and to reads with a staleness bound. The other
+     * levels promise no more than a position in this partition's log, which a sealed replica can still guarantee.
      */
     boolean isSealedFor(ReadLevel level) {
         return generation.sealLevelOf(store.applyState()) == SealLevel.SEAL_LEVEL_ALL
@@ -484,7 +487,8 @@ public final class ReadGate {
     }
 
     /**
-     * A replica's thread runs Redis commands one at a time, so that the RequestWatch can identify a command that hangs.
+     * Serves a single Redis command or read attempt under the {@link RequestWatch}, and other reads without it. A
+     * replica's thread passes its commands one at a time, so that the watch can identify a command that hangs.
      */
     private Result readWatched(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         var get = gets.size() == 1 ? gets.get(0) : GetOperation.getDefaultInstance();

@@ -43,8 +43,9 @@ final class ReadQueue {
     static final Duration SESSION_TIMEOUT = Duration.ofMillis(10);
 
     /**
-     * How long a read of several keys waits at a lock. The keys may belong to different clients, which must not all wait for a
-     * lock that stays. The router sends the read again, each client's key by itself.
+     * How long a read of several keys waits for a locked key. The router may have coalesced the reads of different
+     * clients into it, and these must not all wait for one long lock. After the rejection, the router sends each
+     * client's read again separately.
      */
     private static final long SHARED_LOCK_WAIT_NANOS = Duration.ofMillis(100).toNanos();
 
@@ -62,7 +63,10 @@ final class ReadQueue {
 
     /** Reads that wait at the primary for the release of a lock, in arrival order. */
     private final ArrayDeque<Replica.Read> atLock = new ArrayDeque<>();
-    /** The reads in {@link #atLock} need not be tried again until the locks differ from these. */
+    /**
+     * The locks that existed when the reads in {@link #atLock} were tried. These reads are tried again only when the
+     * locks have changed.
+     */
     private LockedKeys triedLocks = LockedKeys.NONE;
 
     /** The number of reads whose rows the I/O threads are prefetching. */
@@ -255,10 +259,12 @@ final class ReadQueue {
     }
 
     /**
-     * Keeps a read that has met a lock, and returns true, if this replica is the primary. Another replica passes the read to
-     * the primary, which learns of the release first, and can make the coordinator yield.
+     * Queues a read that needs a locked key, if this replica is the primary. Any other replica forwards the read to the
+     * primary, which is the first to learn that the lock is released, and can make the coordinator leave a gap between
+     * two turns.
      *
      * @param locksBefore the locks before the read was tried
+     * @return false if this replica is not the primary
      */
     private boolean waitAtLock(Replica.Read read, LockedKeys locksBefore) {
         if (!local.isPrimary()) {

@@ -177,7 +177,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    /** Reads values, a page of a scan, a count or changes. */
+    /** A read of any kind: see {@link Query}. */
     public record Read(
             ReadLevel level,
             long sinceNanos,
@@ -259,14 +259,14 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /**
      * The outcomes of all reads, or of a prefix of them: see {@link ReadGate#readFirst}.
      *
-     * @param index the replica had applied the log up to this index or less
-     * @param strong whether they were read by the primary under its lease
+     * @param index no value that was read is newer than the log entry at this index
+     * @param strong whether the values were read by the primary under its lease
      */
     public record ReadValues(long correlation, long index, boolean strong, List<GetOutcome> outcomes)
             implements ReadResponse {}
 
     /**
-     * The response to a query that {@link BulkReader} serves: a scan, a count or a read of changes.
+     * The response to a query that {@link BulkReader} serves: any query but {@link Query.Keys}.
      *
      * @param freshIndex everything that was committed before the read began is at or below this index; 0 if not known
      */
@@ -320,7 +320,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Duration restartAfter = RESTART_MIN;
     private Term reportedTerm = Term.ZERO;
 
-    /** When the current log's last primary transfer that is known to be over began; 0 if there is none. */
+    /**
+     * The start time of the last primary transfer whose end this actor has noticed, so that each transfer is measured
+     * only once; 0 if there was none since the log started.
+     */
     private long endedTransferNanos;
 
     /**
@@ -455,8 +458,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * The journal or the store has failed. Writes in flight have an unknown outcome, and another replica should become
-     * primary.
+     * Called when the {@link ReplicaLog} actor has terminated. Unless this replica is stopping, the log has failed, for
+     * example because of the journal or the store. The writes in flight then have an unknown outcome, and another
+     * replica should become primary.
      */
     private Behavior<Command> onLogGone() {
         local.electionTicket.setRunning(false);
@@ -568,8 +572,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         // This node may stay reachable for several seconds, so the peers would not notice that their primary is gone.
         resigned.ifPresent(this::announceResignation);
         timers.cancelAll();
-        // Not after a move: the next primary may commit these entries, and then runs the batches that were sent behind
-        // them.
+        // If a load has replaced the table, reject the writes that change nothing, instead of leaving their outcome
+        // unknown. That would be wrong after a move: the next primary may still commit these entries, and would then
+        // run the batches that the lanes have sent behind them.
         if (local.generation.isReplaced().getAsBoolean() && inFlight.areWithoutEffect()) {
             inFlight.respondAll(new Rejection(ErrorReason.STOPPING, removed()));
         }

@@ -70,7 +70,10 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     /** An input that only {@link RaftNode} handles. */
     record Decide(Input input) implements Command {}
 
-    /** Entries from the primary. More may join them until the log takes them. */
+    /**
+     * Entries from the primary. While this command waits in the mailbox, {@link AppendCoalescer} may merge later
+     * messages into it.
+     */
     record ReceiveEntries(AppendCoalescer.Group messages) implements Command {}
 
     /** A batch from the parent. The response is {@link Replica.Appended} or {@link Replica.Returned}. */
@@ -87,7 +90,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     /** Continues work of the {@link Proposer}, after a timer or a response. */
     record Resume(Runnable action) implements Command {}
 
-    /** Sent by a timer while the primary holds locks: see {@link LockWatch}. */
+    /** Sent by a timer while transactions across partitions have locked keys at this primary: see {@link LockWatch}. */
     enum CheckLocks implements Command {
         INSTANCE
     }
@@ -133,13 +136,16 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
      */
     private record SnapshotFlushed(@Nullable Throwable failure) implements Command {}
 
-    /** In every phase except {@link Running}, the actor stashes all commands but the one that ends the phase. */
+    /**
+     * The actor's phases. In every phase except {@link Running}, it stashes all commands but the one that ends the
+     * phase.
+     */
     private sealed interface Phase {}
 
     /** Pekko replays the binlog. */
     private record Replaying() implements Phase {}
 
-    /** The entries that the store lacks are read. Ends with {@link Begin}. */
+    /** The entries that the store has not applied are being read from the journal. Ends with {@link Begin}. */
     private record Loading(LogStartup startup) implements Phase {}
 
     /** {@link RaftNode} has started, but does not know its group yet. Ends with {@link EnterGroup}. */
@@ -292,7 +298,10 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 .build();
     }
 
-    /** @param state is changed in place from now on, so the parts of this actor can keep it */
+    /**
+     * @param state Pekko's state object. Events change it in place, so the parts of this actor can keep a reference to
+     *     it
+     */
     private void onRecovered(BinlogState state) {
         var history = BinlogHistory.of(state.history(), binlogs, persistenceId().id(), corruption);
         var startup = startups.apply(state, history);
@@ -310,7 +319,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     /** Deletes the journal rows that are no longer needed, now that a checkpoint is durable. */
     private void purge(BinlogState state, long checkpointRow) {
-        // A restart continues from the checkpoint, which may refer to rows that a later state no longer needs.
+        // The rows to purge are computed from the current state, but a restart continues from the checkpoint. So the
+        // two must be the same: an older checkpoint may refer to rows that the current state no longer needs.
         Invariant.check(
                 state.sequenceNumber() <= checkpointRow,
                 "the binlog is purged as of row %d, but its checkpoint is of row %d",

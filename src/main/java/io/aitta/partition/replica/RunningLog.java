@@ -44,10 +44,16 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * commands and checkpoints. Used only by that actor.
  */
 final class RunningLog {
-    /** The number of runs by which a replica may lag behind a load. */
+    /**
+     * The maximum number of runs, each of which is one log entry, by which a replica may lag behind the primary during
+     * a load.
+     */
     private static final int MAX_LOAD_LAG = 8;
 
-    /** A replica that is connected but makes no progress slows a load down to one run in this time, but does not stop it. */
+    /**
+     * The longest time for which a load waits for a lagging replica before its next run. So a replica that is connected
+     * but makes no progress slows the load down, but does not stop it.
+     */
     private static final long MAX_LOAD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ActorContext<Command> context;

@@ -355,7 +355,10 @@ final class WaitingRequests {
         }
     }
 
-    /** While a batch is being proposed, the log's response to that batch resumes the writes. */
+    /**
+     * Whether the log must report its progress to this actor. Waiting writes need no report while a batch is being
+     * proposed, because the log's response to that batch resumes them.
+     */
     private boolean waitsForLog() {
         return !reads.isEmpty() || !writes.isEmpty() && proposing == null;
     }

@@ -157,7 +157,7 @@ final class Lane {
 
     // ---- delays -------------------------------------------------------------------------------------------------
 
-    /** Returns a write to the queue, where it waits until its delay's resumer lets it go. */
+    /** Returns a write to the queue, where it waits for the event that ends its delay ({@link WriteDelay.Resumer}). */
     void requeue(QueuedWrite write, WriteDelay delay) {
         switch (delay.resumer()) {
             case NEXT_BATCH, SWEEP -> queue.addFirst(write);
@@ -260,8 +260,9 @@ final class Lane {
     }
 
     /**
-     * A conditional batch may be rejected only because of the batch before it. So the reason is ignored: if it also
-     * applies to these writes, it will reject them again when they are first in the lane.
+     * Handles the rejection of a conditional batch. The cause may lie in the batch before it, so the reason is ignored,
+     * and the writes return to the queue. If the reason also applies to these writes, the primary rejects them again
+     * when they are first in the lane.
      */
     private void onConditionalRejected(LaneBatch batch, int position) {
         if (batch.state() instanceof State.Unwritten) {
@@ -423,7 +424,8 @@ final class Lane {
             requeue(write, WriteDelay.MISROUTED);
         }
         if (!followSplits()) {
-            // After a connection's first misrouted write, the primary rejects the others unseen, to keep their order.
+            // After the first misrouted write of a connection, the primary rejects that connection's later writes
+            // without running them, to keep their order. So only the first one may have left the partition.
             var connections = new HashSet<Integer>();
             misrouted.stream()
                     .filter(write -> write.connection() == 0 || connections.add(write.connection()))
@@ -445,7 +447,8 @@ final class Lane {
     }
 
     /**
-     * Moves each queued write to the lane that now owns its slots. Waiters that this lane's primary may have stay here.
+     * Moves each queued write to the lane that now owns its slots. A blocked command stays in this lane if this
+     * partition's primary may have registered it.
      */
     private void redistribute() {
         var movable = queue.removeAll(write -> !write.isBound());
@@ -499,9 +502,9 @@ final class Lane {
         String why = table.isReplaced()
                 ? Seals.replaced(partition.table()) + " before the response arrived"
                 : gone.message();
-        // The seal has ended the waiters that were not served. Any other waiter may have a result that never arrived,
-        // and
-        // a merge has copied the effect of its pop.
+        // If a load has replaced the table, a blocked command that is still open has an unknown outcome. The seal has
+        // ended all commands that were not served. So this one may have popped an element whose response was lost, and
+        // a merge would have copied the effect of that pop.
         waiters.endAll(table.isReplaced() ? new WriteReply.Unknown(why) : gone);
         queue.removeAll(any -> true).forEach(write -> open.complete(write, gone));
         completeAsUnknown((batch, write) -> true, why);

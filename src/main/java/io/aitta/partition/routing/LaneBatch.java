@@ -55,7 +55,10 @@ final class LaneBatch {
     private static final State UNWRITTEN = new State.Unwritten();
     private static final State IN_FLIGHT = new State.InFlight();
 
-    /** The part of a batch that {@code count} writes with {@code bytes} in total take; above 1 if they do not fit. */
+    /**
+     * How much of a batch {@code count} writes with {@code bytes} in total would fill, as a fraction; above 1 if they
+     * do not fit.
+     */
     static double shareOf(int count, long bytes) {
         return Math.max((double) count / MAX_OPERATIONS, (double) bytes / MAX_BYTES);
     }
@@ -141,8 +144,9 @@ final class LaneBatch {
     final boolean mayBeFollowed;
 
     /**
-     * The connections for which the primary's notice has overtaken this batch's outcomes. If the outcomes defer writes
-     * of these connections, those writes can be sent again at once.
+     * The connections for which the primary's notice has arrived before this batch's outcomes. If the outcomes then say
+     * that writes of these connections were set aside, the lane does not wait for another notice, and sends those
+     * writes again at once.
      */
     final Set<Integer> earlyNotices = new HashSet<>();
 
@@ -165,8 +169,9 @@ final class LaneBatch {
     }
 
     /**
-     * Whether the batch uses {@code Acknowledgement.FAST}. Such a batch is never sent again: the prefix that was
-     * acknowledged may be lost, and another attempt could then apply writes that the next batch has too.
+     * Whether the batch uses {@code Acknowledgement.FAST}. Such a batch is never sent again. Suppose that the primary
+     * acknowledges a prefix of it, the remaining writes join the next batch, and the prefix is then lost in a failover.
+     * Another attempt at this batch could now apply those remaining writes a second time.
      */
     boolean isFast() {
         return writes.get(0).isFast();
@@ -181,7 +186,10 @@ final class LaneBatch {
         return state instanceof State.InDoubt && writes.stream().anyMatch(QueuedWrite::isNeeded);
     }
 
-    /** Whether the writes may join another batch: no caller still waits for a write that is known to be applied. */
+    /**
+     * Whether the batch may be broken up, so that its writes return to the queue. That is wrong only if the batch has
+     * outcomes for which a caller still waits.
+     */
     boolean mayBeDissolved() {
         return !(state instanceof State.Evaluated) || writes.stream().allMatch(write -> write.isComplete);
     }

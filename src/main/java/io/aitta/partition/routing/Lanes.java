@@ -75,13 +75,13 @@ final class Lanes {
     final Sender sender;
     final ReplicaCounters counters;
 
-    /** For a partition, the network's part of the time that a batch takes to commit, in nanoseconds. */
+    /** For each partition, how much of the time to commit a batch is spent in the network, in nanoseconds. */
     private final ToLongFunction<PartitionId> roundTrips;
 
     /** Schedules a call of {@link #sweep}, unless one is scheduled already. */
     final Runnable sweepSoon;
 
-    /** Is told each exception because of which a lane was replaced. The exception has been logged already. */
+    /** Called with each exception that has caused a lane to be replaced. The exception has been logged already. */
     final Consumer<RuntimeException> onBug;
 
     /** The lanes of each table, keyed by the id of the table's partition 0. */

@@ -81,13 +81,16 @@ class QueuedWrite extends OpenWrites.Link {
     /** Whether the write has ever joined a batch. If not, it has certainly had no effect. */
     boolean wasSent;
 
-    /** Whether this was the oldest write that a {@link Promotion} has overtaken. */
+    /**
+     * Whether this was the oldest write that a {@link Promotion} has overtaken. While such a write is queued, there are
+     * no further promotions, so that it does not starve.
+     */
     boolean wasOvertaken;
 
     /** How often the primary has deferred this write to prefetch its rows. */
     private int deferrals;
 
-    /** Whether the primary has last set this write aside because of a locked key. */
+    /** Whether the reason was a locked key when the primary last set this write aside. */
     private boolean isAtLock;
 
     private boolean needsCoordinator;
@@ -187,7 +190,7 @@ class QueuedWrite extends OpenWrites.Link {
         return !awaited.isEmpty();
     }
 
-    /** A copy of this write to all keys, restricted to the given slots, for one of the partitions that it spans. */
+    /** For a divisible write, such as FLUSHDB: returns the part that goes to the partition with these slots. */
     QueuedWrite part(SlotRange slots) {
         var part = Write.toAllKeys(write.partition(), slots, write.operation()).from(write.connection());
         return new QueuedWrite(call, position, part, deadlineNanos);

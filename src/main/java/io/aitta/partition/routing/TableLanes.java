@@ -190,7 +190,7 @@ final class TableLanes {
      * Like {@link #add} for each write. But if a call {@linkplain WritePolicy#keepsOrderAcrossPartitions keeps its order},
      * and no one lane can take all its writes, the coordinator's lane gets them all.
      *
-     * @param writes includes, for each of their calls, all writes that have not had their outcome
+     * @param writes if it has a write of a call, it must have all writes of that call that have no outcome yet
      */
     void addAll(List<QueuedWrite> writes) {
         if (writes.size() > 1 && hasCoordinator()) {
@@ -283,8 +283,9 @@ final class TableLanes {
     }
 
     /**
-     * The reply to a write that has found no coordinator. A table that was dropped or replaced loses its coordinator at once,
-     * but its lanes close only at a later sweep. The caller must not be told that its request is invalid.
+     * Replaces the reply to a write that has found no coordinator, if the cause is that the table was dropped or
+     * replaced. Such a table loses its coordinator at once, but its lanes close only at a later sweep. In between, the
+     * caller must learn that the table is gone, and not that its request is invalid.
      */
     WriteReply unlessGone(WriteReply reply) {
         return node.placements.siblingsOf(first).isEmpty() ? gone() : reply;
@@ -330,8 +331,9 @@ final class TableLanes {
     }
 
     /**
-     * Sweeps all lanes. If the table was dropped or replaced, closes them instead, and returns false once all are closed.
-     * A lane of a replaced table first awaits the responses in flight, which show which writes may run in the next generation.
+     * Sweeps all lanes. If the table was dropped or replaced, closes them instead, and returns false once all are
+     * closed. A lane of a replaced table first awaits the responses in flight, because a write may be repeated in the
+     * next generation only if its response shows that it has had no effect.
      */
     boolean sweep() {
         boolean isGone = node.placements.isGone(first);

@@ -43,9 +43,9 @@ public interface DataTransport {
     void send(NodeId to, DataMessage message);
 
     /**
-     * Runs a task on the thread that receives a node's requests, after the messages that have arrived. So it wakes no
-     * thread, nor does a small message that it sends to that node. If the task is slow, another thread takes over the
-     * connections.
+     * Runs a task on the thread that receives a node's requests, after the messages that have arrived. This saves
+     * waking a thread, both for the task and for a small message that the task sends to that node. If the task is slow,
+     * another thread takes over the connections.
      */
     void executeForRequestOf(NodeId node, Runnable task);
 }

@@ -104,8 +104,8 @@ public final class NodeClock {
     }
 
     /**
-     * The wall clock minus the monotonic clock, in milliseconds. A pause between the readings can only make it too
-     * high.
+     * Measures the offset: the wall clock minus the monotonic clock, in milliseconds. If the thread pauses between the
+     * two readings, the result is too high, never too low.
      */
     private long measure() {
         long monotonic = monotonicMillis();

@@ -38,7 +38,10 @@ public final class History {
      */
     public static final int MAX_CHUNKS = 10_000;
 
-    /** A new chunk may grow to 1/N of the history, including the part that was fetched with a snapshot. */
+    /**
+     * A new chunk may grow to the size of the history divided by this number. The history here includes the part that
+     * was fetched with a snapshot.
+     */
     private static final int CHUNKS_PER_HISTORY = 16;
 
     /**
@@ -236,8 +239,9 @@ public final class History {
     synchronized void install(BinlogEvent.SnapshotInstalled snapshot, boolean isTrusted, boolean logContinues) {
         long index = snapshot.index().value();
         long term = snapshot.term().value();
-        // If the replica keeps its own history, the fetched chunks stay too, until the next append. They make that
-        // append begin a new chunk, whose rows do not include the fetched ones.
+        // If the replica keeps its own history, the fetched chunks stay too, until the next append. That append then
+        // sees that other rows were written in between, and begins a new chunk. So no chunk's range of rows includes
+        // the fetched rows.
         if (!logContinues && !(isTrusted && has(chunks, index, term))) {
             chunks.clear();
             if (has(fetched, index, term)) {

@@ -225,7 +225,10 @@ public final class Journal implements AutoCloseable {
         }
     }
 
-    /** The files that the next start needs. A file is listed after its creation, and no longer at its deletion. */
+    /**
+     * The files that the next start needs. A file is listed only after it was created, and leaves the list before it is
+     * deleted.
+     */
     public List<Path> liveFiles() {
         return segments == null
                 ? sqlFiles

@@ -337,8 +337,8 @@ final class SegmentIndex {
     }
 
     /**
-     * Whether a segment has the first live event, a checkpoint or the live deletion record of any binlog. These are the
-     * records that keep the oldest segment alive, and finding them does not take a visit of the whole index.
+     * Whether a segment has the first live event, a checkpoint or the live deletion record of any binlog. For the
+     * oldest segment, this tells whether it has any live record, without a visit of the whole index.
      */
     boolean beginsIn(int slot) {
         return othersIn(slot).findAny().isPresent()

@@ -49,7 +49,10 @@ final class SegmentLog implements BinlogReader {
 
     private static final int MAX_KEPT_BUFFER_BYTES = 8 << 20;
 
-    /** A write leaves {@link #WRITABLE} before it touches a file, so any exception leaves the state that describes the log. */
+    /**
+     * The state of the log's files. A write changes the state from {@link #WRITABLE} before it touches a file. So
+     * wherever an exception interrupts the write, the state tells which repair is needed.
+     */
     private enum State {
         /** The files and the index agree. Invariant: only in this state does a write begin. */
         WRITABLE,

@@ -89,8 +89,9 @@ final class SegmentWriter implements AutoCloseable {
     private record Failed(Throwable cause, long repairAtNanos) implements State {}
 
     /**
-     * The index cannot be trusted, and a repair or the cleaner could delete live records by it. So the files are left
-     * alone, and all writes fail. The node's next start builds a new index from the files.
+     * An internal error has made the index unreliable. A repair or the cleaner would act on that index, and could
+     * delete live records. So the files are left alone, and all writes fail. The node's next start builds a new index
+     * from the files.
      */
     private record Halted(String reason) implements State {}
 

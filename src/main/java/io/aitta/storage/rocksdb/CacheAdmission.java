@@ -56,7 +56,10 @@ class CacheAdmission {
 
     private final int[] credits = new int[COUNTERS];
 
-    /** The hashes of the places from which the last read has stepped over {@link #MANY_TOMBSTONES}. */
+    /**
+     * The hashes of the row keys at which the last range read started and then stepped over at least
+     * {@link #MANY_TOMBSTONES} tombstones.
+     */
     private final int[] slowStarts = new int[COUNTERS];
 
     /** Each slot has the hash of a row that missed there, {@link #SECOND_CHANCE}, and the number of the row's misses. */
@@ -107,7 +110,7 @@ class CacheAdmission {
         return isAdmitted;
     }
 
-    /** Records how many tombstones a range read from this row key on has stepped over. */
+    /** Records how many tombstones a range read that started at this row key has stepped over. */
     final void recordTombstones(RowCache.Key start, long count) {
         if (count >= MANY_TOMBSTONES) {
             slowStarts[counterOf(start)] = start.hashCode();

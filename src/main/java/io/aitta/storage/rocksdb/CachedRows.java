@@ -268,7 +268,8 @@ class CachedRows {
             var at = state;
             var snapshot = engine.db().getSnapshot();
             try (var options = new ReadOptions().setSnapshot(snapshot)) {
-                // Otherwise the RocksDB snapshot may be newer than the dirty rows, so the loop tries again.
+                // If the generation has changed, the RocksDB snapshot may be newer than the dirty rows, so the loop
+                // tries again.
                 if (isCurrent(at.generation)) {
                     return read.apply(reader(at, options));
                 }

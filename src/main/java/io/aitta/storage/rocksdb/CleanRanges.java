@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The cached ranges of one collection, which are one entry of the {@link RowCache}. Immutable.
  *
  * @param generation the ranges are valid only for readers of this generation of their {@link CachedRows}
- * @param ranges the most recently loaded one first. They may overlap
+ * @param ranges the most recently cached one first. They may overlap
  */
 record CleanRanges(long generation, List<CleanRange> ranges) implements RowCache.Clean {
     /** Enough for both ends of a stream, and for the positions and pending entries of a few consumer groups. */

@@ -72,8 +72,8 @@ final class CloseGuard {
     }
 
     /**
-     * Reports the failure if it indicates corruption, and returns it. Inside the guard, the report is left to the outermost
-     * call, whose action may first repeat the read.
+     * Reports the failure if it indicates corruption, and returns it. A nested call leaves the report to the outermost
+     * call, because the outer action may still repeat the read successfully.
      */
     StoreException reported(StoreException failure) {
         if (lock.getReadHoldCount() == 0) {

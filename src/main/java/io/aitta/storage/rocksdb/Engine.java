@@ -73,11 +73,12 @@ final class Engine {
     /** The share of the cache in which index and filter blocks, and blocks that were read twice, outlive other blocks. */
     private static final double CACHE_SHARE_FOR_INDEXES = 0.8;
     /**
-     * A shard of the cache keeps no block that is larger than itself. A large element of a collection is one block, which
-     * every seek into the gap before that row reads, even a seek of another table. So the block must stay in the cache.
+     * The minimum size of a shard of the block cache. A shard keeps no block that is larger than the shard itself, and
+     * a large element of a collection is one block. Such a block must stay cached, because every seek that lands in the
+     * gap before the element's row reads it, even a seek in another table.
      */
     private static final long MIN_CACHE_SHARD_BYTES = 128 << 20;
-    /** RocksDB's own maximum if it chooses the number. */
+    /** The limit that RocksDB applies when it chooses the number of shards itself. */
     private static final int MAX_CACHE_SHARDS = 64;
     /** The keys of an index block are prefix-compressed in groups of this many. */
     private static final int INDEX_RESTART_INTERVAL = 8;
@@ -319,8 +320,9 @@ final class Engine {
     }
 
     /**
-     * Returns false only if there is no such row. No thread reads a slow disk for this, not even the thread of the
-     * background write-back, because a replica's thread may have to wait for that write-back.
+     * Returns false only if there is no such row. While the disk is slow, only the caches are read, and a miss returns
+     * true. That holds even on the thread of the background write-back, because a replica's thread may be waiting for
+     * that write-back.
      */
     boolean mayHave(byte[] key) throws RocksDBException {
         try {

@@ -75,7 +75,7 @@ final class RangeFill {
         return isStopped;
     }
 
-    /** The range that {@link #visit} has loaded; empty if its bounds enclose no keys. */
+    /** The range that {@link #visit} has read; empty if its bounds enclose no keys. */
     Optional<CleanRange> result() {
         var bounds = new Range(from, to);
         return bounds.isEmpty()

@@ -32,8 +32,8 @@ public interface ReplicaStore {
     ApplyStateRecord applyState();
 
     /**
-     * Returns an apply state that the next {@link Store#flush} makes durable. It includes all entries that were applied before
-     * the call. Without this call, flushes and views may lack the newest runs of an incomplete load.
+     * Prepares the next {@link Store#flush} to make all entries durable that were applied before this call, and returns
+     * their apply state. The call is needed only during a load: flushes and views may otherwise lack its newest runs.
      */
     default ApplyStateRecord prepareFlush() {
         return applyState();
@@ -70,7 +70,7 @@ public interface ReplicaStore {
      * already, the child is left unchanged, and the parent's rows in the child's slots are deleted.
      *
      * @param index the log index of the entry, which must be the applied index plus one
-     * @param entry is used up by the call
+     * @param entry must not be used again after the call
      * @throws IllegalStateException if {@code index} is not the next one
      */
     void apply(long index, long term, DecodedEntry entry);
@@ -226,7 +226,7 @@ public interface ReplicaStore {
         /**
          * Reads a sample of the rows of the keys in a span, in proportion to their size: see {@link SizeSampler}.
          *
-         * @param isLate asked between reads
+         * @param isLate checked between reads; the sampling stops when it returns true
          * @return false if the sample is incomplete because it was late, and must not be used
          */
         default boolean sample(KeySpan span, Picks picks, BooleanSupplier isLate, Consumer<SizeSampler.Leaf> leaves) {

@@ -127,7 +127,7 @@ class RowCache {
 
     /**
      * Whether a background write-back has been started and has not succeeded yet. It stays set after a failure, so that
-     * not every entry causes another attempt.
+     * a failing disk does not get another attempt for every entry.
      */
     private final AtomicBoolean isWriteBackDue = new AtomicBoolean();
 

@@ -29,8 +29,9 @@ import org.rocksdb.Snapshot;
  */
 final class RowSnapshot implements AutoCloseable {
     /**
-     * The iterator's upper bound, which RocksDB reads in place and allows to change before a seek. With one bound for
-     * all seeks, a scan would skip the tombstones of every expiry index and queue between the values of two buckets.
+     * The iterator's upper bound, which RocksDB reads in place and allows to change before a seek. Each seek sets its
+     * own bound. With a fixed bound, a scan that moves from one bucket's values to the next bucket's would have to step
+     * over all tombstones in between, such as those of expiry indexes and queues.
      */
     private final ByteBuffer bound = ByteBuffer.allocateDirect(RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES);
 

@@ -18,8 +18,8 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Plans which replicas to move where. A pure function of weights, zones, load and the current placement, with as few
- * moves as possible.
+ * Plans which replicas to move where. A pure function of weights, zones, disk space and the current placement, with as
+ * few moves as possible.
  */
 public final class Planner {
     private Planner() {}

@@ -140,7 +140,7 @@ public final class ChangeLog {
         return new Changed(entry.index().value(), changes.build());
     }
 
-    /** How many of some consecutive changes of an entry are among those for watchers. */
+    /** Counts how many of an entry's {@code count} changes from position {@code first} on are visible to watchers. */
     private static int countVisible(Effects effects, int first, int count) {
         return (int) effects.getChangesList().subList(first, first + count).stream()
                 .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)

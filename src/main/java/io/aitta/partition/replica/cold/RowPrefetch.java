@@ -186,7 +186,7 @@ final class RowPrefetch {
             });
         } catch (StoreException failure) {
             // The request reads the row itself, and reports the failure.
-            LOG.debug("A row of {} was not loaded", replica.id(), failure);
+            LOG.debug("A row of {} was not prefetched", replica.id(), failure);
         }
     }
 

@@ -19,10 +19,10 @@ import org.apache.pekko.actor.typed.ActorSystem;
  * {@link Fault.Kind#DISK_HUNG}: other nodes then elect new primaries. This node's replicas send no messages and get no
  * requests. Nothing is stopped: when the disk responds, they resume.
  *
- * <p>A stall is one group of writes to the journal that takes too long, or a call to the store whose thread has used next
- * to no CPU time for too long. So a slow script or command is no stall, and its partition keeps its primary. The time
- * that work waits behind other work does not count. A thread that computes for ever, or waits elsewhere, is left
- * to {@link StuckReplicas}.
+ * <p>A stall is one group of writes to the journal that takes too long, or a call to the store whose thread has used
+ * next to no CPU time for too long. So a script or command that computes for long is not a stall, and its partition
+ * keeps its primary. The time that work waits behind other work does not count. A thread that computes for ever, or
+ * waits elsewhere, is left to {@link StuckReplicas}.
  *
  * <p>Thread-safe.
  */

@@ -282,7 +282,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private Set<PartitionId> present() {
         replicas.all().forEach(replica -> leftBehind.add(replica.id()));
-        // A split also creates children that never start here.
+        // The store may also have children of splits whose replicas never start on this node.
         leftBehind.addAll(store.partitions());
         // Sorted, so that a simulation repeats in another JVM: Set.copyOf has a different order in each.
         return new TreeSet<>(leftBehind);

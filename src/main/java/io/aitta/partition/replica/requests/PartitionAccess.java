@@ -51,9 +51,9 @@ public interface PartitionAccess {
         record Strong() implements ReadLevel {}
 
         /**
-         * From any replica that has applied the log up to {@code index}; the primary is asked if no replica gets there
-         * in time. This is session consistency: {@code index} is the highest log index that the client's read session
-         * has seen.
+         * From any replica that has applied the log up to {@code index}; if no replica reaches that index in time, the
+         * read goes to the primary. This is session consistency: {@code index} is the highest log index that the
+         * client's read session has seen.
          */
         record Session(long index) implements ReadLevel {}
 
@@ -61,8 +61,8 @@ public interface PartitionAccess {
         record Eventual(long maxStalenessMillis) implements ReadLevel {}
 
         /**
-         * For watches: from any replica that has applied the log up to {@code index} and gets new entries, or else from
-         * the primary.
+         * For watches: from any replica that has applied the log up to {@code index} and still receives new entries. If
+         * there is no such replica, from the primary.
          */
         record Live(long index) implements ReadLevel {}
     }
@@ -85,7 +85,8 @@ public interface PartitionAccess {
 
         /**
          * For a caller that has no other node to try, and no other writes to these partitions in progress: a pipeline
-         * at the Redis port, or a blocking command. The timeout is the node's own, and only detects a lack of progress.
+         * at the Redis port, or a blocking command. The client has set no deadline. The node applies a timeout of its
+         * own, which only serves to detect a lack of progress.
          */
         KEEP_TRYING;
 
@@ -95,8 +96,8 @@ public interface PartitionAccess {
         }
 
         /**
-         * Whether the call lets later calls go first after each log entry that it fills. The timeout of its remaining
-         * writes then starts again.
+         * Whether the call yields to later calls whenever its writes have filled a log entry, so that a long pipeline
+         * does not starve other clients. The timeout of the call's remaining writes then restarts.
          */
         public boolean yieldsAfterFullEntry() {
             return this == KEEP_TRYING;
@@ -174,9 +175,10 @@ public interface PartitionAccess {
 
     sealed interface GetReply {
         /**
-         * One outcome for each get, in that order.
+         * The outcomes of the gets, in the order of the gets. After {@link PartitionAccess#getFirst}, only the first
+         * gets may have one.
          *
-         * @param index the replica had applied the log up to this index or less when it was read
+         * @param index no value that was read is newer than the log entry at this index
          */
         record Found(List<GetOutcome> outcomes, long index) implements GetReply {
             /** The value of the get at this position, from 0; empty if its key is missing. */
@@ -191,7 +193,7 @@ public interface PartitionAccess {
      * The response to a request of any kind that has had no effect.
      *
      * @param reason what clients are told
-     * @param cause what has happened, where several cases share a reason
+     * @param cause distinguishes the cases that share a reason, for the node that has sent the request
      */
     record Rejection(ErrorReason reason, RejectionCause cause, String message)
             implements WriteReply, GetReply, SpanningReply, ScanReply, ChangesReply, CountReply, SearchReply, RunReply {
@@ -428,7 +430,8 @@ public interface PartitionAccess {
 
     /**
      * Reads values or runs read-only Redis commands in one partition. Each get sees a single point in time. Plain
-     * values are all read at the same point in time, up to a total of {@link io.aitta.common.SizeLimits#VALUES} bytes.
+     * values are all read at the same point in time, until their total size exceeds
+     * {@link io.aitta.kv.Queries#maxBytes}.
      */
     CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
 
@@ -444,12 +447,15 @@ public interface PartitionAccess {
     }
 
     sealed interface SpanningReply {
-        /** The first read must go to its partition, or to the table's coordinator. */
+        /**
+         * None of the reads was served. The caller must send the first read to its partition, or to the table's
+         * coordinator.
+         */
         SpanningReply DECLINED = new Served(List.of(), Map.of());
 
         /**
-         * @param outcomes those of the first reads
-         * @param indexes for each partition, a log index that covers what was read there
+         * @param outcomes the outcomes of a prefix of the reads
+         * @param indexes for each partition, a log index such that nothing that was read there is newer
          */
         record Served(List<Outcome> outcomes, Map<Integer, Long> indexes) implements SpanningReply {}
     }

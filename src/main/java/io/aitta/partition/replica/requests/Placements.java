@@ -19,8 +19,9 @@ import java.util.stream.Stream;
  */
 public interface Placements {
     /**
-     * The partitions that have a replica on this node. Empty if the cluster knows this node's id with another data
-     * directory. The other directory records votes that this process does not know, so this node must not vote.
+     * The partitions that have a replica on this node. Empty if the topology has this node's id with another data
+     * directory, for example after a disk was lost. That directory may hold votes of which this process knows nothing,
+     * so this node must not vote.
      *
      * @param node this node's own id
      */
@@ -82,7 +83,10 @@ public interface Placements {
         return Term.ZERO;
     }
 
-    /** The term in which a group is bootstrapped. It is above zero if the group replaces others, whose versions it must exceed. */
+    /**
+     * The term in which the partition's Raft group is bootstrapped. It is above zero if the group replaces earlier
+     * groups, because the versions of its keys must exceed all versions that those groups have issued.
+     */
     default Term initialTermOf(PartitionId partition) {
         return partition.isCoordinator()
                 ? Term.firstOfRecoveryEpoch(termOf(partition).recoveryEpoch())

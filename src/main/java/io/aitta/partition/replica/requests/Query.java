@@ -25,7 +25,7 @@ public sealed interface Query
 
     record Count(Selection selection) implements Query {}
 
-    /** Stored rows, for a load. */
+    /** Reads stored rows, or their totals, for a load. */
     record Run(RunRequest request) implements Query {}
 
     /**

@@ -104,10 +104,11 @@ public final class SnapshotLimits {
     }
 
     /**
-     * Whether the disk has enough free space for a fetch to continue. The size that is checked against the disk is the
-     * bytes fetched so far, or twice the estimated remainder if that is less. So even on a nearly full disk, a fetch
-     * continues while it is small, or when it is nearly complete. The estimated size alone cannot decide this, because
-     * it includes deleted data. If there is no space, no fetch begins for a while.
+     * Whether the disk has enough free space for a fetch to continue. The snapshot's estimated size cannot decide that,
+     * because it includes deleted data, and may be far too high. So the disk must have space for as many bytes again as
+     * were fetched so far, or for twice the estimated remainder if that is less. Even on a nearly full disk, a fetch
+     * thus continues while it is small, or when it is nearly complete. If there is no space, no fetch begins for a
+     * while.
      *
      * @param total the estimated size of the snapshot in bytes
      */
@@ -167,7 +168,8 @@ public final class SnapshotLimits {
         private Pace() {}
 
         /**
-         * @param bytes what was sent, requested or read; negative to return a part of an earlier charge
+         * @param bytes the bytes that were sent, requested or read; negative to refund bytes that an earlier call has
+         *     counted, but that were not transferred
          * @return how long to wait before transferring more bytes, in nanoseconds
          */
         public synchronized long nanosAfter(int bytes, long nowNanos) {

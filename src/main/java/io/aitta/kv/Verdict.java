@@ -9,12 +9,16 @@ public sealed interface Verdict permits Verdict.Answered, Delayed {
      * The entry has the operation's outcome, and its writes if there are any.
      *
      * @param outcome a serialized {@code aitta.record.v1.Outcome}
-     * @param logged what the lane's session keeps for a retry of the batch
+     * @param logged the bytes that the lane's write session stores for this operation, from which a retry of the batch
+     *     gets its outcome
      */
     record Answered(byte[] outcome, byte[] logged) implements Verdict {
         private static final byte[] IN_OWN_SESSION = {};
 
-        /** The reason that a retry of an {@link #unlogged} read gets. No other outcome has it. It is in binlogs, so it must not change. */
+        /**
+         * The reason of the rejection that an {@link #unlogged} read gets when its batch is retried. No other outcome
+         * has this reason. It is stored in binlogs, so it must not change.
+         */
         public static final ErrorReason RESPONSE_NOT_KEPT = ErrorReason.NO_PRIMARY;
 
         private static final byte[] NOT_KEPT = Rejected.outcome(

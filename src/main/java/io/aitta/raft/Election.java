@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * A replica's part in elections: for whom it votes, when it stands for election, and how it counts votes.
  * {@link RaftNode} has the role, and the diagram of its transitions. The state of this class is lost in a crash.
  *
- * <p>Slowness alone should not make an election fail. A failed election costs each voter an fsync and more messages, so on
- * an overloaded node every failure would cause the next. Three rules make that rare:
+ * <p>Slowness alone should not make an election fail. A failed election costs each voter an fsync and more messages, so
+ * on an overloaded node each failed election would make the next one fail too. Three rules make that rare:
  *
  * <ul>
  *   <li>When votes are late, the candidate requests them again in the same term. Only a rejection or a change in the
@@ -400,8 +400,8 @@ final class Election {
         if (reply.granted()) {
             votes.add(from);
         }
-        // A voter that has not responded yet may know of more committed entries, unless the group has just been
-        // created.
+        // Wait for all reachable voters, even after a majority has granted the pre-vote: a voter that has not responded
+        // yet may know of more committed entries. That is not needed in a group that has just been created.
         boolean isNew = state.log().lastIndex().equals(LogIndex.ZERO) || now < eagerUntil;
         if (mayStartElection() && !yieldsToRival() && (awaitedVoters.isEmpty() || isNew)) {
             eagerUntil = Long.MIN_VALUE;
@@ -465,7 +465,8 @@ final class Election {
             return;
         }
         if (!reply.granted() && (awaitedVoters.contains(from) || ++rejections > MAX_IGNORED_REJECTIONS)) {
-            // The other voters may still elect this replica, until the timeout.
+            // Stop repeating the request, so that the next timeout starts a new pre-vote. Until then, the other voters
+            // may still elect this replica.
             voteRequest = null;
         } else if (reply.granted() && reply.term().equals(state.term())) {
             votes.add(from);

@@ -130,9 +130,10 @@ final class PrimaryRole {
                     ? old.withLearner(node)
                     : change instanceof Input.Change.Promote ? old.promoted(node) : old.without(node);
             if (mayAppend(changed, ready)) {
-                // A removed node must not learn of its removal: it may have the longest log, and could then block
-                // elections while it is no longer a candidate itself. But it gets the commit index, because it may wait
-                // for entries that it has proposed.
+                // Do not send this entry to the removed node. If it knew of its removal, it would no longer stand for
+                // election, but could still have the longest log, and so block the election of the other voters. It
+                // does get the commit index, because it may have been the primary, and still wait for entries that it
+                // has proposed.
                 peers.values().stream()
                         .filter(peer -> !changed.contains(peer.node) && isReplicating(peer))
                         .forEach(peer -> sendEmptyAppend(peer, ready.early(), now));
@@ -311,7 +312,8 @@ final class PrimaryRole {
             peer.offer = new Progress.Offer(skipsTo, raft.commitToAnnounce());
         }
         peer.retryAt = now + config.retransmitNanos() * 4;
-        // Until an entry of this term is committed, the known commit index may be too low.
+        // Until an entry of this term is committed, the known commit index may be too low. The term's first index is a
+        // safe upper bound for what earlier terms have committed.
         var least = LogIndex.max(raft.commit(), termStart);
         out.add(new Ready.Outgoing(
                 peer.node, new PeerMessage.SnapshotOffer(term, now, config.leaseNanos(), least, peer.snapshotRequest)));

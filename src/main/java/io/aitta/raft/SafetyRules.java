@@ -5,7 +5,8 @@ import java.util.Optional;
 
 /**
  * The predicates on which the protocol's safety rests, in one place. {@link #RAFT} is the only implementation outside
- * of the simulator, which breaks them one by one to prove that it would notice. "Raft" is Ongaro's dissertation (2014).
+ * of the simulator, which breaks the rules one by one, to prove that its checks find each violation. "Raft" is Ongaro's
+ * dissertation (2014).
  */
 public class SafetyRules {
     public static final SafetyRules RAFT = new SafetyRules();
@@ -56,9 +57,12 @@ public class SafetyRules {
     }
 
     /**
-     * Detects a disk that was restored to an earlier state: the primary says that this replica has acknowledged more
-     * than its log has, or entries in a term that it has never seen, or an entry in whose place its log has an entry of
-     * another term. Such a replica could help to elect a primary that lacks acknowledged entries.
+     * Detects a disk that was restored to an earlier state. Such a replica could help to elect a primary that lacks
+     * acknowledged entries.
+     *
+     * <p>An append says up to which index this replica has acknowledged the primary's log. The disk was restored if the
+     * replica has no trace of that acknowledgement: it has never seen the primary's term, or its log ends before that
+     * index, or its log differs from the primary's at or before that index.
      */
     protected boolean isDiskRestored(Term ownTerm, RaftLog log, PeerMessage.Append append) {
         var acknowledged = append.acknowledged();

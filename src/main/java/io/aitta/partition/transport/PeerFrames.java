@@ -17,8 +17,9 @@ import java.util.ArrayList;
  * back if it is accepted, and from then on only sends; on a {@link DataConnection} both send. A frame is a type byte, a
  * 32-bit length, and a message of {@code record.proto} or {@code data.proto}.
  *
- * <p>Greetings and heartbeats are padded. So a network that loses large packets breaks the connection and keeps it from
- * being reopened, instead of passing the heartbeats and losing the writes.
+ * <p>Greetings and heartbeats are padded. Suppose that a network drops only large packets, because of a wrong MTU.
+ * Small heartbeats would get through, and the node would look healthy while all writes are lost. With padding, the
+ * connection breaks, and cannot be reopened.
  */
 final class PeerFrames {
     /**
@@ -79,7 +80,10 @@ final class PeerFrames {
         return frame(Type.HEARTBEAT, body).concat(padding(Math.max(0, HEARTBEAT_PADDING - body.length)));
     }
 
-    /** The frame of a large message shares its large values, because the heap may have no space for a copy. */
+    /**
+     * Frames a message. The frame of a large message refers to the message's large values instead of copying them,
+     * because the heap may have no space for a copy.
+     */
     static ByteString data(DataMessage message) throws IOException {
         if (message.getSerializedSize() <= DataConnections.MAX_SMALL_BYTES) {
             return frame(Type.DATA, message.toByteString());
@@ -93,7 +97,8 @@ final class PeerFrames {
 
             @Override
             public void write(byte[] bytes, int offset, int length) {
-                // The encoder reuses its buffer. A larger array belongs to a value, which is immutable.
+                // The encoder reuses its own buffer, so those bytes must be copied. An array that is larger than that
+                // buffer belongs to a value, which is immutable.
                 pieces.add(
                         bytes.length > ENCODER_BYTES
                                 ? UnsafeByteOperations.unsafeWrap(bytes, offset, length)

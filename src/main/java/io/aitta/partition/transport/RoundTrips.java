@@ -17,7 +17,10 @@ import java.util.concurrent.TimeUnit;
  * <p>Thread-safe. Times are in nanoseconds of this node's monotonic clock, unless stated otherwise.
  */
 public final class RoundTrips {
-    /** A sample counts for one to two of these periods. Then a longer route is noticed. */
+    /**
+     * A sample expires after one to two of these periods. Otherwise an old, low sample would hide for ever that the
+     * route has become longer.
+     */
     static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     /**

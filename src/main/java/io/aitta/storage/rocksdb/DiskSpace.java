@@ -11,7 +11,10 @@ public enum DiskSpace {
     /** So little space is left that the next write may fail. */
     NONE;
 
-    /** The level returns to {@link #ENOUGH} only when the free space is at least {@code reserve + reserve / MARGIN}. */
+    /**
+     * The hysteresis, as a divisor of the reserve: the level returns to {@link #ENOUGH} only when the free space is at
+     * least {@code reserve + reserve / MARGIN}.
+     */
     private static final int MARGIN = 4;
 
     /**

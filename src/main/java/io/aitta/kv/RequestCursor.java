@@ -97,13 +97,15 @@ public final class RequestCursor {
     }
 
     /**
-     * The verdict for the current operation if its rows are still being loaded, or if an earlier operation of its
+     * The verdict for the current operation if its rows are still being prefetched, or if an earlier operation of its
      * connection is deferred. Null if the operation may be evaluated.
      */
     public @Nullable Delayed deferral() {
         var ofEarlier = deferredConnections.isEmpty() ? null : deferredConnections.get(Deferral.connectionOf(tag()));
-        var loading = request().loading();
-        return ofEarlier == null && !loading.isEmpty() && loading.contains(position()) ? Delayed.COLD_ROWS : ofEarlier;
+        var prefetching = request().prefetching();
+        return ofEarlier == null && !prefetching.isEmpty() && prefetching.contains(position())
+                ? Delayed.COLD_ROWS
+                : ofEarlier;
     }
 
     /** Ends the current operation. Returns its outcome, or the delay with which the entry ends before the operation. */

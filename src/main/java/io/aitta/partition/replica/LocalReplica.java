@@ -14,8 +14,8 @@ import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WriteLimit;
-import io.aitta.partition.replica.flow.WriteLoad;
 import io.aitta.partition.replica.flow.WriteThrottle;
+import io.aitta.partition.replica.flow.WriteTraffic;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
@@ -64,7 +64,7 @@ public final class LocalReplica implements SnapshotSource {
     private final Supplier<ClusterFacts> cluster;
     private final Runnable onSnapshotSent;
     private final ReplicaGauges gauges = new ReplicaGauges();
-    private final WriteLoad load;
+    private final WriteTraffic traffic;
     private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
     private final WriteLimit writeLimit = new WriteLimit();
     private final AppendCoalescer appends = new AppendCoalescer();
@@ -85,9 +85,12 @@ public final class LocalReplica implements SnapshotSource {
     /** Updated by {@link StatusPublisher}. */
     final LearnerLags learnerLags = new LearnerLags();
 
-    /** Whether writes must wait until {@link ColdWrites} has loaded the write sessions. */
-    volatile boolean isLoadingSessions;
-    /** Whether reads wait in the {@link ReadQueue} for the release of a lock, so that the coordinator must yield. */
+    /** Whether writes must wait until {@link ColdWrites} has prefetched the rows of the write sessions. */
+    volatile boolean isPrefetchingSessions;
+    /**
+     * Whether reads wait in the {@link ReadQueue} for a locked key. The partition then leaves a gap between the locks
+     * of two turns of the coordinator, so that these reads can be served.
+     */
     volatile boolean readsWaitAtLock;
 
     @SuppressWarnings("NullAway.Init") // See logStarted.
@@ -117,7 +120,7 @@ public final class LocalReplica implements SnapshotSource {
         this.actor = actor;
         this.store = store;
         this.commands = commands;
-        this.load = new WriteLoad(commands);
+        this.traffic = new WriteTraffic(commands);
         this.generation = generation;
         this.progress = progress;
         this.reads = reads;
@@ -158,7 +161,7 @@ public final class LocalReplica implements SnapshotSource {
                     .map(found -> new Replica.ReadValues(
                             read.correlation(), found.index(), found.strong(), found.outcomes()));
         } catch (RuntimeException notServed) {
-            // The actor repeats the read, and then loads its rows, or reports the failure.
+            // The actor repeats the read, and then prefetches its rows, or reports the failure.
             return Optional.empty();
         }
     }
@@ -186,8 +189,8 @@ public final class LocalReplica implements SnapshotSource {
         return gauges;
     }
 
-    public WriteLoad load() {
-        return load;
+    public WriteTraffic traffic() {
+        return traffic;
     }
 
     // ---- the actors ---------------------------------------------------------------------------------------------
@@ -401,7 +404,7 @@ public final class LocalReplica implements SnapshotSource {
         return cluster.get().tablesAnnouncingExpired().contains(id.table());
     }
 
-    /** This replica, for {@link ColdReads#load}. */
+    /** This replica, for {@link ColdReads#prefetch}. */
     ColdReads.Source rowSource() {
         return new ColdReads.Source(id, store, stalls);
     }

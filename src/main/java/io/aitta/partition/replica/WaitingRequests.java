@@ -104,7 +104,7 @@ final class WaitingRequests {
         this.timers = timers;
         this.lifecycle = lifecycle;
         this.writes = new WriteQueue(flow.limits());
-        // Topology changes are small, and may reduce the load on this node.
+        // Topology changes are small, and may reduce this node's traffic.
         this.writeMemory = flow.queueMemory().newAccount(id.equals(PartitionId.META));
         this.reads = reads;
     }
@@ -187,7 +187,7 @@ final class WaitingRequests {
         if (proposing != null || !mayProposeNext(status)) {
             return WriteDelay.LOG_BUSY;
         }
-        if (local.isLoadingSessions) {
+        if (local.isPrefetchingSessions) {
             return WriteDelay.COLD_SESSIONS;
         }
         return clock.isSure() ? null : WriteDelay.CLOCK_UNSURE;
@@ -195,7 +195,7 @@ final class WaitingRequests {
 
     /** Why flow control holds the next batch back; null if it does not. Fixes {@link #pacedUntilNanos}. */
     private @Nullable WriteDelay delayByPacing(long now) {
-        // Topology changes are not paced: they are small, and may reduce the load on the store.
+        // Topology changes are not paced: they are small, and may reduce the traffic to this node's store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
             pacedUntilNanos = OptionalLong.of(now + flow.pacer().delayNanos(now));
         }
@@ -356,7 +356,10 @@ final class WaitingRequests {
         }
     }
 
-    /** While a batch is being proposed, the log's response to that batch resumes the writes. */
+    /**
+     * Whether the log must report its progress to this actor. Waiting writes need no report while a batch is being
+     * proposed, because the log's response to that batch resumes them.
+     */
     private boolean waitsForLog() {
         return !reads.isEmpty() || !writes.isEmpty() && proposing == null;
     }

@@ -9,11 +9,11 @@ import com.google.common.primitives.Longs;
  * requests wait, which pays only if the row is read often. Two misses prove nothing, because applications often read a
  * key and then write it.
  *
- * <p>A <em>range</em> needs a {@link RangeLoad}. A load costs about as much as ten short reads of RocksDB,
- * and is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads
- * with credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A frequently read place, such as
- * the head of a queue, then earns its own loads, while reads at random places cause few loads.
- * A read that has stepped over many tombstones costs more than a load, so the next read from that place needs no credit.
+ * <p>A <em>range</em> is admitted by a cache fill ({@link RangeFill}). A fill costs about as much as ten short reads of
+ * RocksDB, and is wasted if no read returns to the same place before the next write-back. So a collection pays for its
+ * fills with credit: eight reads from memory earn one fill, and so do 64 reads from RocksDB. A frequently read place,
+ * such as the head of a queue, then earns its own fills, while reads at random places cause few fills. A read that has
+ * stepped over many tombstones costs more than a fill, so the next read from that place needs no credit.
  *
  * <p>Collections share a fixed number of counters by their hash, so a collection that is rarely read takes no memory.
  * Thread-safe without locks, because a lost update does no harm.
@@ -22,17 +22,17 @@ class CacheAdmission {
     private static final int COUNTERS = 4_096;
     private static final int MISS_CREDIT = 1;
     private static final int HIT_CREDIT = 8;
-    private static final int LOAD_COST = 64;
+    private static final int FILL_COST = 64;
 
     /**
-     * The cap on a collection's credit. It is enough to load all cached ranges of the collection again right after a
+     * The cap on a collection's credit. It is enough to cache all ranges of the collection again right after a
      * write-back.
      */
-    private static final int MAX_CREDIT = 8 * LOAD_COST;
+    private static final int MAX_CREDIT = 8 * FILL_COST;
 
     private static final int ROWS_AHEAD = 64;
 
-    /** Stepping over this many tombstones takes about as long as a load. */
+    /** Stepping over this many tombstones takes about as long as a cache fill. */
     private static final int MANY_TOMBSTONES = 512;
 
     /**
@@ -56,7 +56,10 @@ class CacheAdmission {
 
     private final int[] credits = new int[COUNTERS];
 
-    /** The hashes of the places from which the last read has stepped over {@link #MANY_TOMBSTONES}. */
+    /**
+     * The hashes of the row keys at which the last range read started and then stepped over at least
+     * {@link #MANY_TOMBSTONES} tombstones.
+     */
     private final int[] slowStarts = new int[COUNTERS];
 
     /** Each slot has the hash of a row that missed there, {@link #SECOND_CHANCE}, and the number of the row's misses. */
@@ -95,16 +98,19 @@ class CacheAdmission {
         }
     }
 
-    /** Records a range read that needs RocksDB, and returns whether it should load the range. Tests override this. */
+    /**
+     * Records a range read that needs RocksDB, and returns whether it should fill the cache with the range. Tests
+     * override this.
+     */
     boolean admitsRange(RowCache.Key collection) {
         int counter = counterOf(collection);
         int credit = credits[counter] + MISS_CREDIT;
-        boolean isAdmitted = credit >= LOAD_COST;
-        credits[counter] = isAdmitted ? credit - LOAD_COST : credit;
+        boolean isAdmitted = credit >= FILL_COST;
+        credits[counter] = isAdmitted ? credit - FILL_COST : credit;
         return isAdmitted;
     }
 
-    /** Records how many tombstones a range read from this row key on has stepped over. */
+    /** Records how many tombstones a range read that started at this row key has stepped over. */
     final void recordTombstones(RowCache.Key start, long count) {
         if (count >= MANY_TOMBSTONES) {
             slowStarts[counterOf(start)] = start.hashCode();
@@ -113,13 +119,16 @@ class CacheAdmission {
         }
     }
 
-    /** Whether a range read from this row key on should load the range, whatever the credit of its collection. */
+    /**
+     * Whether a range read that starts at this row key should fill the cache with the range, whatever the credit of its
+     * collection.
+     */
     final boolean hasManyTombstones(RowCache.Key start) {
         int hash = start.hashCode();
         return slowStarts[Math.floorMod(hash, COUNTERS)] == hash;
     }
 
-    /** The most rows that a load reads beyond those that were asked for. Tests override this. */
+    /** The most rows that a cache fill reads beyond those that were asked for. Tests override this. */
     int rowsAhead() {
         return ROWS_AHEAD;
     }

@@ -8,11 +8,11 @@
  * share of memory, or until they are needed in RocksDB for a
  * flush, a view, or a change that bypasses the cache. {@code CachedRows} states the rules that keep the cache
  * consistent, and {@code RowCache} bounds its memory. The cache also keeps the ranges that are read again and again,
- * such as the head of a queue ({@code CacheAdmission}, {@code RangeLoad}). These ranges are copies in the heap, because
+ * such as the head of a queue ({@code CacheAdmission}, {@code RangeFill}). These ranges are copies in the heap, because
  * an iterator that is kept for reuse would pin memtables and files.
  *
- * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then has
- * other threads load the missing rows.
+ * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then
+ * has other threads prefetch the missing rows.
  *
  * <p>A row's key is a data id, a bucket, a type and the client's key ({@code RowKeys}, {@code RowLayout}). So a replica
  * is one range of rows, and a split only divides that range: it writes two apply states and a copy of the write

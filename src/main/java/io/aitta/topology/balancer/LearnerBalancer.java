@@ -14,23 +14,24 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Balances learners within each zone or region, moving them from the most loaded nodes to the least loaded, relative to weight.
- * Each move reduces the sum of squared loads divided by weights, so the algorithm terminates. The number of moves is
- * small, but not always minimal.
+ * Balances learners within each zone or region, moving them from the nodes with the most replicas to those with the
+ * fewest, relative to weight. Each move reduces the sum of the squared replica counts divided by the weights, so the
+ * algorithm terminates. The number of moves is small, but not always minimal.
  */
 final class LearnerBalancer {
     private final PlanNodes nodes;
     private final ReplicaRepair repair;
-    private final TableLoad load;
+    private final ReplicaCounts replicaCounts;
     /** By node: the partitions whose learner on that node can move. */
     private final Map<Integer, List<ProjectedPartition>> movable = new TreeMap<>();
 
     private final Set<PartitionId> taken = new HashSet<>();
 
-    LearnerBalancer(List<ProjectedPartition> projections, PlanNodes nodes, ReplicaRepair repair, TableLoad load) {
+    LearnerBalancer(
+            List<ProjectedPartition> projections, PlanNodes nodes, ReplicaRepair repair, ReplicaCounts replicaCounts) {
         this.nodes = nodes;
         this.repair = repair;
-        this.load = load;
+        this.replicaCounts = replicaCounts;
         for (ProjectedPartition projected : projections) {
             if (!projected.isMoving() && projected.hasMajority()) {
                 projected.learners().stream().filter(nodes::isUp).forEach(node -> movable.computeIfAbsent(
@@ -44,7 +45,7 @@ final class LearnerBalancer {
         var moves = new ArrayList<PlannedMove>();
         for (Optional<PlannedMove> next = next(); next.isPresent(); next = next()) {
             moves.add(next.get());
-            load.apply(next.get());
+            replicaCounts.apply(next.get());
         }
         return moves;
     }
@@ -52,7 +53,7 @@ final class LearnerBalancer {
     private Optional<PlannedMove> next() {
         return movable.keySet().stream()
                 .sorted(Comparator.<Integer, Boolean>comparing(node -> nodes.weight(node) > 0)
-                        .thenComparing(load::mostLoadedFirst))
+                        .thenComparing(replicaCounts::fullestFirst))
                 .flatMap(from -> moveFrom(from).stream())
                 .findFirst();
     }
@@ -62,7 +63,7 @@ final class LearnerBalancer {
             Optional<Integer> to = taken.contains(projected.id())
                     ? Optional.empty()
                     : repair.nodeForLearner(projected, List.of(), projected.learnerGroupOf(from));
-            if (to.filter(node -> load.improvesBalance(node, from)).isPresent()) {
+            if (to.filter(node -> replicaCounts.improvesBalance(node, from)).isPresent()) {
                 taken.add(projected.id());
                 return Optional.of(repair.replaceLearner(projected, from, to.get(), MOVE_CAUSE_BALANCE));
             }

@@ -17,7 +17,7 @@ import java.util.function.BiPredicate;
  *       gap.
  * </ul>
  */
-final class RangeLoad {
+final class RangeFill {
     /**
      * The maximum size of a cached range: a few hundred typical elements. A longer visit continues in a further range,
      * or in RocksDB.
@@ -53,7 +53,7 @@ final class RangeLoad {
      * @param rowsAhead the most rows to read beyond the end of the visit; at least 1
      */
     @SuppressWarnings("NullAway.Init") // visit sets from and to.
-    RangeLoad(RocksRows stored, Range collection, int rowsAhead) {
+    RangeFill(RocksRows stored, Range collection, int rowsAhead) {
         this.stored = stored;
         this.collection = collection;
         this.rowsAhead = rowsAhead;
@@ -75,7 +75,7 @@ final class RangeLoad {
         return isStopped;
     }
 
-    /** The range that {@link #visit} has loaded; empty if its bounds enclose no keys. */
+    /** The range that {@link #visit} has read; empty if its bounds enclose no keys. */
     Optional<CleanRange> result() {
         var bounds = new Range(from, to);
         return bounds.isEmpty()

@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
  * How busy a replica's actor is, and whether one slot is the cause, so that a split would not help. Measuring is cheap: the actor does a few additions
  * for each log entry, and decodes ten randomly sampled operations a second. Thread-safe.
  */
-public final class WriteLoad {
+public final class WriteTraffic {
     private static final long SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final int MAX_SAMPLES = 64;
@@ -47,7 +47,7 @@ public final class WriteLoad {
     @GuardedBy("this")
     private long sampledPeriod = Long.MIN_VALUE;
 
-    public WriteLoad(CommandTable commands) {
+    public WriteTraffic(CommandTable commands) {
         this.commands = commands;
     }
 
@@ -78,8 +78,8 @@ public final class WriteLoad {
     }
 
     /**
-     * The hash slot that gets at least half of the sampled writes; empty if there is no such slot, or if the write load
-     * is low.
+     * The hash slot that gets at least half of the sampled writes; empty if there is no such slot, or if the write
+     * traffic is light.
      */
     public synchronized Optional<HotSlot> hotSlot() {
         if (samples.size() < MIN_SAMPLES

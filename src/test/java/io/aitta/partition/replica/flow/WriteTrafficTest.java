@@ -10,32 +10,32 @@ import java.util.List;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 
-class WriteLoadTest {
+class WriteTrafficTest {
     private static final long MS = 1_000_000;
 
-    private final WriteLoad load = new WriteLoad(DataCommands.TABLE);
+    private final WriteTraffic traffic = new WriteTraffic(DataCommands.TABLE);
     private long now;
 
     @Test
     void aBusyPartitionWithManyKeysHasNoHotSlot() {
         write(60, i -> "k" + i);
-        assertThat(load.busy()).isEqualTo(0.6);
-        assertThat(load.hotSlot()).isEmpty();
+        assertThat(traffic.busy()).isEqualTo(0.6);
+        assertThat(traffic.hotSlot()).isEmpty();
     }
 
     @Test
     void aHashTagIsHotOnlyWhileItCausesLoad() {
         write(60, i -> i % 4 == 0 ? "k" + i : i % 4 == 1 ? "{a}" + i : "{a}hot");
-        assertThat(load.hotSlot()).contains(new PartitionUsage.HotSlot(15_495, 75));
+        assertThat(traffic.hotSlot()).contains(new PartitionUsage.HotSlot(15_495, 75));
         write(1, i -> "{a}hot");
-        assertThat(load.hotSlot()).isEmpty();
+        assertThat(traffic.hotSlot()).isEmpty();
     }
 
     /** Ten writes a second, for twenty seconds. */
     private void write(long millisEach, IntFunction<String> key) {
         for (int i = 0; i < 200; i++, now += 100 * MS) {
-            load.tick(now);
-            load.evaluated(
+            traffic.tick(now);
+            traffic.evaluated(
                     List.of(Operations.delete(ByteString.copyFromUtf8(key.apply(i)), null)),
                     now,
                     now + millisEach * MS);

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.common.Feature;
-import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -49,6 +48,12 @@ public final class GrpcWrite<Q extends Message> {
         void feature(Feature feature, String field);
 
         void reject(ErrorReason reason, String field, String message);
+    }
+
+    /** Whether a write can make the data larger. A nearly full disk rejects the writes that can. */
+    enum Growth {
+        GROW,
+        SHRINK
     }
 
     /** Runs on the primary, and returns the response without its header. */
@@ -118,13 +123,13 @@ public final class GrpcWrite<Q extends Message> {
      * {@code check} validates only the other fields.
      */
     static <Q extends Message> GrpcWrite<Q> ofKey(
-            Q prototype, Access access, BiConsumer<Q, Checks> check, Action<Q> action) {
+            Q prototype, Growth growth, BiConsumer<Q, Checks> check, Action<Q> action) {
         var field = prototype.getDescriptorForType().findFieldByName("key");
         Function<Q, ByteString> key = request -> (ByteString) request.getField(field);
         return new GrpcWrite<>(
                 prototype,
                 key.andThen(List::of),
-                request -> access == Access.GROW,
+                request -> growth == Growth.GROW,
                 (request, checks) -> {
                     checks.key(key.apply(request), "key");
                     check.accept(request, checks);

@@ -1,8 +1,8 @@
 package io.aitta.kv;
 
+import static io.aitta.kv.GrpcWrite.Growth.GROW;
+import static io.aitta.kv.GrpcWrite.Growth.SHRINK;
 import static io.aitta.kv.GrpcWrite.ofKey;
-import static io.aitta.kv.redis.DataCommand.Access.GROW;
-import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;

@@ -53,7 +53,7 @@
  *       {@code OperationType}.
  *   <li>Whether a script or transaction runs as a read: {@code ReadAttempts}.
  *   <li>Why a write waits or is sent again, and what resumes it: {@code WriteDelay}.
- *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are loaded for it, {@code Trials}.
+ *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are prefetched for it, {@code Trials}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
  *   <li>What a write logs: {@code WriteView}; what a rollback undoes, {@code WriteSet}.
  *   <li>What a transaction or script need not log: {@code NetEffect}; where its temporary collections are, {@code Drafts}.

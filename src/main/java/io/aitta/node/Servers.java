@@ -17,8 +17,8 @@ import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
-import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.NodeServices;
+import io.aitta.api.redis.ScanCursors;
 import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.scan.DumpedElements;
 import io.aitta.api.scan.KeyBrowser;
@@ -139,8 +139,8 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         call -> new HttpService(keyBrowser, settingsReport, call),
                         node.health()::isReady,
                         node.metrics())));
-        var cursors = new Cursors(node.self(), data.calls());
-        NodeSystem.spawn(system, cursors.lookups(), Cursors.ACTOR);
+        var cursors = new ScanCursors(node.self(), data.calls());
+        NodeSystem.spawn(system, cursors.lookups(), ScanCursors.ACTOR);
         var forRedis = new NodeServices(
                 node.self(),
                 router,

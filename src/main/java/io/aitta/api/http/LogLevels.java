@@ -9,6 +9,7 @@ import io.aitta.common.Exceptions;
 import io.aitta.config.LiveSettings;
 import io.aitta.config.LogLevelSettings;
 import io.aitta.config.Logback;
+import io.aitta.config.MovedLoggers;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.ListLoggersRequest;
@@ -30,6 +31,9 @@ public final class LogLevels {
 
     /** Keeps the levels of the loggers as the settings say. A logger whose setting is removed gets its former level. */
     public static void follow(LiveSettings settings) {
+        if (Logback.isInUse()) {
+            new Loggers().adoptOldNames();
+        }
         var applied = new HashMap<String, String>();
         settings.follow(LogLevelSettings::read, now -> {
             if (Logback.isInUse()) {
@@ -99,6 +103,21 @@ public final class LogLevels {
                         "there is no logger " + name + " yet; you can set its level anyway");
             }
             return shown(logger);
+        }
+
+        /** Gives each moved logger what a logback file has configured under the logger's old name. */
+        void adoptOldNames() {
+            for (Logger old : context.getLoggerList()) {
+                String name = MovedLoggers.currentName(old.getName());
+                if (!name.equals(old.getName())) {
+                    Logger moved = context.getLogger(name);
+                    if (moved.getLevel() == null) {
+                        moved.setLevel(old.getLevel());
+                    }
+                    old.iteratorForAppenders().forEachRemaining(moved::addAppender);
+                    moved.setAdditive(moved.isAdditive() && old.isAdditive());
+                }
+            }
         }
 
         void set(Map<String, String> before, Map<String, String> now) {

@@ -32,7 +32,7 @@ public record NodeServices(
         ChangeAccess changes,
         PubSub pubSub,
         ScriptRegistry scripts,
-        Cursors cursors,
+        ScanCursors cursors,
         Function<Call, Admin> admin,
         Routing routing,
         AdmissionControl admission,

@@ -18,7 +18,7 @@ public record Services(
         NodeServices node,
         Permissions permissions,
         Clients clients,
-        Cursors cursors,
+        ScanCursors cursors,
         ScriptRegistry scripts,
         FragmentSender fragments,
         Subscriptions subscriptions,

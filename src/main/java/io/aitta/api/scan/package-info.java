@@ -9,6 +9,6 @@
  * snapshot while the scan is open ({@code OpenScans}), and the cursor names it. An ordered scan merges the buckets of a
  * partition ({@code BucketScan}), and then the partitions ({@code OrderedPage}). Keys with the same hash tag share a
  * bucket but are not adjacent; to count or remove them, {@code TaggedKeys} reads that bucket. A Redis cursor is too
- * small to hold a key, so it names the node that remembers the position ({@code Cursors}).
+ * small to hold a key, so it names the node that remembers the position ({@code ScanCursors}).
  */
 package io.aitta.api.scan;

@@ -9,12 +9,9 @@ import io.aitta.common.Feature;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.types.CollectionCodec;
-import io.aitta.kv.types.Elements;
-import io.aitta.kv.types.ListValue;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
@@ -262,7 +259,7 @@ final class PartitionReader {
         entries.stream()
                 .filter(entry -> entry.changes().hasSplit())
                 .forEach(entry -> end.putSplits(entry.changes().getSplit().getChild(), entry.index()));
-        if (ignoresListRuns && entries.stream().anyMatch(PartitionReader::writesListRuns)) {
+        if (ignoresListRuns && entries.stream().anyMatch(this::writesListRuns)) {
             throw clientIgnoresListRuns();
         }
         if (!entries.isEmpty()) {
@@ -282,18 +279,17 @@ final class PartitionReader {
         return CompletableFuture.completedFuture(null);
     }
 
-    private static boolean writesListRuns(Changed entry) {
-        int generationBytes = Elements.generationBytes(ValueType.VALUE_TYPE_LIST);
+    private boolean writesListRuns(Changed entry) {
         return entry.changes().getChangesList().stream()
                 .filter(change -> change.getType() == ValueType.VALUE_TYPE_LIST)
                 .flatMap(change -> change.getFieldsList().stream())
-                .anyMatch(row -> !ListValue.isItem(row.getName().substring(generationBytes)));
+                .anyMatch(row -> !collections.isListItem(row.getName()));
     }
 
-    private static boolean hasListRuns(Row row) {
+    private boolean hasListRuns(Row row) {
         return row.field() == null
                 && row.value().type() == ValueType.VALUE_TYPE_LIST
-                && ElementCodec.length(row.value()) != row.value().fields();
+                && collections.length(row.value()) != row.value().fields();
     }
 
     private ApiException clientIgnoresListRuns() {
@@ -455,7 +451,7 @@ final class PartitionReader {
 
     private void addRows(ScanReply.Page page) {
         checkSnapshot(page.index());
-        if (ignoresListRuns && page.rows().rows().stream().anyMatch(PartitionReader::hasListRuns)) {
+        if (ignoresListRuns && page.rows().rows().stream().anyMatch(this::hasListRuns)) {
             throw clientIgnoresListRuns();
         }
         var rows = RowEvents.of(page.rows().rows());

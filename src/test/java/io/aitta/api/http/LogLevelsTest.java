@@ -2,6 +2,8 @@ package io.aitta.api.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
@@ -58,6 +60,23 @@ class LogLevelsTest {
         settings.setClusterValues(Map.of());
         assertThat(server.get("/aitta/v1/loggers/" + NAME).body()).contains("\"inherited\":true");
         assertThat(logger.isTraceEnabled()).isFalse();
+    }
+
+    @Test
+    void theOldNameOfAMovedLoggerStillApplies() {
+        var old = (Logger) LoggerFactory.getLogger("io.aitta." + "health.InLogbackFile");
+        old.setLevel(Level.TRACE);
+        var settings = TestSettings.live(Map.of());
+        LogLevels.follow(settings);
+        settings.setClusterValues(Map.of("aitta.log-level.io.aitta." + "search.InSetting", "trace"));
+
+        assertThat(LoggerFactory.getLogger("io.aitta.platform.health.InLogbackFile")
+                        .isTraceEnabled())
+                .isTrue();
+        var moved = LoggerFactory.getLogger("io.aitta.redis.search.InSetting");
+        assertThat(moved.isTraceEnabled()).isTrue();
+        settings.setClusterValues(Map.of());
+        assertThat(moved.isTraceEnabled()).isFalse();
     }
 
     @Test

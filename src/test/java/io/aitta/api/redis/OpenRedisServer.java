@@ -95,7 +95,7 @@ public final class OpenRedisServer implements AutoCloseable {
                                 changes,
                                 pubSub,
                                 new ScriptRegistry(partitions),
-                                new Cursors(new NodeId("n1"), List::of, null),
+                                new ScanCursors(new NodeId("n1"), List::of, null),
                                 null,
                                 new Routing(topology),
                                 new AdmissionControl(LIMITS),

@@ -112,7 +112,7 @@ class RedisWriteLimitsTest {
                                 new FakeChanges(),
                                 open.pubSub,
                                 new ScriptRegistry(open.partitions),
-                                new Cursors(new NodeId("n1"), List::of, null),
+                                new ScanCursors(new NodeId("n1"), List::of, null),
                                 null,
                                 new Routing(open.topology),
                                 new AdmissionControl(OpenRedisServer.LIMITS),

@@ -3,10 +3,10 @@ package io.aitta.api.redis.commands;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.CommandPlanner;
-import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.api.redis.ScanCursors;
 import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.ScanOptions;
@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The HSCAN command. Its cursors need the node's {@link Cursors}, which a replica cannot use, so it is implemented here
+ * The HSCAN command. Its cursors need the node's {@link ScanCursors}, which a replica cannot use, so it is implemented here
  * by reading pages of HGETALL or HKEYS. A transaction cannot wait for the position of another node, so a scan that begins
  * in a transaction has {@link FieldCursors}, as in a script. The data command continues such scans.
  */
@@ -58,7 +58,7 @@ public final class HashScans {
                         .thenApply(done -> (Reply) page.next())));
     }
 
-    private static Plan.Keyed scan(Request request, ScanOptions options, String scope, Cursors.Position from) {
+    private static Plan.Keyed scan(Request request, ScanOptions options, String scope, ScanCursors.Position from) {
         int count = (int) Math.min(options.count(DEFAULT_PAGE), LARGEST_PAGE);
         // A replica of release 0.4.0 does not enlarge the page of a small hash by itself.
         int toRead = from.after() == null && !hasPages(request) ? Math.max(count, HashCommands.SMALL_HASH) : count;

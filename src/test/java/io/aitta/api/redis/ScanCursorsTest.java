@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.redis.Cursors.Position;
+import io.aitta.api.redis.ScanCursors.Position;
 import io.aitta.common.NodeId;
 import java.util.HashMap;
 import java.util.List;
@@ -13,12 +13,12 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-class CursorsTest {
+class ScanCursorsTest {
     private static final Position FAR = new Position(255, ByteString.copyFromUtf8("key"), 0);
     private static final Position RESTARTED = new Position(255, null, 1);
 
-    private final Map<NodeId, Cursors> nodes = new HashMap<>();
-    private final Cursors cursors = start("n1");
+    private final Map<NodeId, ScanCursors> nodes = new HashMap<>();
+    private final ScanCursors cursors = start("n1");
 
     @Test
     void aCursorFitsIntoAJavaScriptNumberAndWorksOnAnyNode() {
@@ -98,10 +98,10 @@ class CursorsTest {
         return cursors.find(scope, cursor, true).join();
     }
 
-    private Cursors start(String name) {
+    private ScanCursors start(String name) {
         return nodes.computeIfAbsent(
                 new NodeId(name),
-                self -> new Cursors(
+                self -> new ScanCursors(
                         self,
                         () -> List.copyOf(nodes.keySet()),
                         (node, cursor) -> CompletableFuture.completedFuture(

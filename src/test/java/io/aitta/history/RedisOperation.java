@@ -1,32 +1,32 @@
 package io.aitta.history;
 
+import io.aitta.history.RedisHistory.Clocks;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
+import java.util.Optional;
 
 /**
  * A request of {@link RedisWorkload}, and its effect on a single Redis. Values are numbers, and a member of the sorted set
  * is its own score. A blocking command takes effect at one instant: it pops, or finds nothing and times out.
  *
- * <p>Besides the keys, the {@link State} has what each connection watches, the last time that was read, and the number
- * of needless aborts.
+ * <p>Besides the keys, the state has what each connection watches, and the last time that was read from each clock.
  *
  * @param words one command; for a transaction {@code EXEC}
  * @param queued the commands of a transaction
  * @param reply what the client has received. The model takes from it only what Redis may choose: the time, and whether a
  *     transaction aborts although no watched key was written
- * @param needlessAborts how many such aborts the whole history may have, or {@link #ANY_NUMBER}
  */
-record RedisOperation(int connection, List<String> words, List<List<String>> queued, Object reply, int needlessAborts)
-        implements Operation {
-    static final int ANY_NUMBER = -1;
+record RedisOperation(
+        int connection,
+        List<String> words,
+        List<List<String>> queued,
+        Object reply,
+        long invokedNanos,
+        long returnedNanos) {
     static final int CONNECTIONS = 5;
     static final List<String> KEYS = List.of("string1", "string2", "list1", "list2", "jobs");
 
@@ -36,60 +36,40 @@ record RedisOperation(int connection, List<String> words, List<List<String>> que
     static final String TIME_AND_GET =
             "local now = redis.call('time') return {now[1] * 1000000 + now[2], redis.call('get', KEYS[1])}";
 
-    private static final String TIME = "time";
-    private static final String ABORTS = "needless aborts";
     private static final String DIRTY = "a watched key was written";
 
     private static final String FLUSHED = "the database was flushed";
 
-    private static final Set<String> STATE_KEYS = Stream.of(
-                    KEYS.stream(),
-                    Stream.of(TIME, ABORTS),
-                    IntStream.range(0, CONNECTIONS).mapToObj(RedisOperation::watchesOf))
-            .flatMap(keys -> keys)
-            .collect(Collectors.toUnmodifiableSet());
+    /** @param isNeedlessAbort whether a transaction has aborted although no write and no flush explains it */
+    record Effect(Map<String, List<String>> state, boolean isNeedlessAbort) {}
 
     private static String watchesOf(int connection) {
         return "watches of " + connection;
     }
 
-    RedisOperation allowing(int aborts) {
-        return new RedisOperation(connection, words, queued, reply, aborts);
-    }
-
-    @Override
-    public Set<String> keys() {
-        return STATE_KEYS;
-    }
-
-    @Override
-    public String group() {
-        return "redis";
-    }
-
-    @Override
-    public boolean isRead() {
-        return Set.of("GET", "LRANGE", "ZRANGE").contains(words.get(0));
-    }
-
-    @Override
-    public Transition on(State state, When when) {
-        var redis = new Model(new HashMap<>(state.byKey()));
-        Object expected = redis.run(words);
-        return new Transition(new State(redis.held), Response.value(String.valueOf(expected)));
+    /** The effect of the request on a state; empty if the reply is impossible in that state. */
+    Optional<Effect> on(Map<String, List<String>> state, Clocks clocks) {
+        var redis = new Model(new HashMap<>(state), clocks);
+        return String.valueOf(redis.run(words)).equals(String.valueOf(reply))
+                ? Optional.of(new Effect(redis.held, redis.isNeedlessAbort))
+                : Optional.empty();
     }
 
     @Override
     public String toString() {
-        return String.join(" ", words) + (queued.isEmpty() ? "" : " of " + queued);
+        return "connection " + connection + " " + String.join(" ", words) + (queued.isEmpty() ? "" : " of " + queued)
+                + " at " + invokedNanos + " -> " + reply + " at " + returnedNanos;
     }
 
     /** A mutable copy of the state. */
     private final class Model {
-        private final Map<String, State.Held> held;
+        private final Map<String, List<String>> held;
+        private final Clocks clocks;
+        private boolean isNeedlessAbort;
 
-        Model(Map<String, State.Held> held) {
+        Model(Map<String, List<String>> held, Clocks clocks) {
             this.held = held;
+            this.clocks = clocks;
         }
 
         Object run(List<String> command) {
@@ -132,21 +112,13 @@ record RedisOperation(int connection, List<String> words, List<List<String>> que
         private Object execute() {
             var watched = elements(watchesOf(connection));
             held.remove(watchesOf(connection));
-            if (watched.contains(DIRTY) || reply == null && (watched.contains(FLUSHED) || takeNeedlessAbort())) {
+            if (watched.contains(DIRTY) || reply == null) {
+                isNeedlessAbort = !watched.contains(DIRTY) && !watched.contains(FLUSHED);
                 return null;
             }
             var replies = new ArrayList<>();
             queued.forEach(command -> replies.add(run(command)));
             return replies;
-        }
-
-        private boolean takeNeedlessAbort() {
-            if (needlessAborts == ANY_NUMBER) {
-                return true;
-            }
-            long aborts = number(ABORTS) + 1;
-            store(ABORTS, List.of(Long.toString(aborts)));
-            return aborts <= needlessAborts;
         }
 
         private Object script(String source, List<String> keys) {
@@ -160,8 +132,9 @@ record RedisOperation(int connection, List<String> words, List<List<String>> que
                 write(keys.get(0), List.of("1"));
                 return delete(keys.get(0));
             }
-            long micros = Math.max(number(TIME) + 1, (Long) ((List<?>) reply).get(0));
-            store(TIME, List.of(Long.toString(micros)));
+            String clock = clocks == Clocks.ONE ? "time" : "time of " + keys.get(0);
+            long micros = Math.max(number(clock) + 1, reply instanceof List<?> parts ? (Long) parts.get(0) : 0);
+            store(clock, List.of(Long.toString(micros)));
             return Arrays.asList(micros, first(keys.get(0)));
         }
 
@@ -252,19 +225,17 @@ record RedisOperation(int connection, List<String> words, List<List<String>> que
             if (elements.isEmpty()) {
                 held.remove(key);
             } else {
-                held.put(key, State.Held.forEver(String.join(",", elements)));
+                held.put(key, List.copyOf(elements));
             }
         }
 
         private List<String> elements(String key) {
-            var value = held.get(key);
-            return new ArrayList<>(
-                    value == null ? List.of() : List.of(value.value().split(",")));
+            return new ArrayList<>(held.getOrDefault(key, List.of()));
         }
 
         /** A string, or the first element of a collection; null if the key is missing. */
         private String first(String key) {
-            return elements(key).stream().findFirst().orElse(null);
+            return held.containsKey(key) ? held.get(key).get(0) : null;
         }
 
         private long number(String key) {

@@ -3,8 +3,7 @@ package io.aitta.history;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.redis.RespClient;
-import java.util.ArrayList;
-import java.util.Comparator;
+import io.aitta.history.RedisHistory.Clocks;
 import java.util.List;
 import java.util.Queue;
 import java.util.Random;
@@ -26,8 +25,8 @@ public final class RedisWorkload implements AutoCloseable {
     private static final String BLOCK_SECONDS = "0.005";
 
     private final List<RespClient> connections;
-    private final Queue<Call> calls = new ConcurrentLinkedQueue<>();
-    private final AtomicInteger ids = new AtomicInteger();
+    private final Queue<RedisOperation> calls = new ConcurrentLinkedQueue<>();
+    private final AtomicInteger size = new AtomicInteger();
     private final AtomicInteger values = new AtomicInteger();
 
     /** @param connect opens the connection with a number from 0 */
@@ -137,57 +136,30 @@ public final class RedisWorkload implements AutoCloseable {
         long invokedNanos = System.nanoTime();
         Object reply = connections.get(connection).call(words.toArray(String[]::new));
         long returnedNanos = System.nanoTime();
-        calls.add(new Call(
-                ids.getAndIncrement(),
-                "connection " + connection,
-                new RedisOperation(connection, words, queued, reply, RedisOperation.ANY_NUMBER),
-                invokedNanos,
-                returnedNanos,
-                Response.value(String.valueOf(reply))));
+        calls.add(new RedisOperation(connection, words, queued, reply, invokedNanos, returnedNanos));
+        size.incrementAndGet();
         return reply;
     }
 
     /** The number of calls so far. */
     public int size() {
-        return ids.get();
+        return size.get();
     }
 
     /** The number of transactions so far that have committed, or that have aborted. */
     public long transactions(boolean committed) {
         return calls.stream()
-                .map(call -> (RedisOperation) call.operation())
                 .filter(operation -> !operation.queued().isEmpty() && (operation.reply() != null) == committed)
                 .count();
     }
 
-    /** Checks the history. Any transaction may abort. */
-    public Linearizability.Result check() {
-        return Linearizability.check(allowing(RedisOperation.ANY_NUMBER), Linearizability.DEFAULT_MAX_STEPS);
-    }
-
-    /** The least number of aborts that no write to a watched key and no flush explains; {@code limit + 1} if it is above the limit. */
-    public int needlessAborts(int limit) {
-        int aborts = 0;
-        while (aborts <= limit
-                && Search.run(allowing(aborts), Linearizability.DEFAULT_MAX_STEPS) != Search.Verdict.POSSIBLE) {
-            aborts++;
-        }
-        return aborts;
-    }
-
-    private List<Call> allowing(int needlessAborts) {
-        var history = new ArrayList<Call>();
-        for (var call : calls) {
-            history.add(new Call(
-                    call.id(),
-                    call.process(),
-                    ((RedisOperation) call.operation()).allowing(needlessAborts),
-                    call.invokedNanos(),
-                    call.returnedNanos(),
-                    call.response()));
-        }
-        history.sort(Comparator.comparingLong(Call::invokedNanos));
-        return history;
+    /**
+     * Checks the history, and returns the least number of aborts that no write to a watched key and no flush explains.
+     *
+     * @throws AssertionError if no order of the calls explains their replies
+     */
+    public int check(Clocks clocks) {
+        return RedisHistory.check(calls, clocks);
     }
 
     @Override

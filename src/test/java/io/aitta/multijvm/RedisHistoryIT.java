@@ -6,7 +6,7 @@ import io.aitta.Await;
 import io.aitta.api.redis.RespClient;
 import io.aitta.api.redis.SplitRedis;
 import io.aitta.common.PartitionId;
-import io.aitta.history.Linearizability.Result;
+import io.aitta.history.RedisHistory.Clocks;
 import io.aitta.history.RedisWorkload;
 import io.aitta.proto.v1.CreateTableRequest;
 import java.net.InetSocketAddress;
@@ -63,11 +63,10 @@ class RedisHistoryIT {
                 running.join();
             }
 
-            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+            int needless = workload.check(splits ? Clocks.PER_KEY : Clocks.ONE);
             // Each new primary may abort the transaction that each connection has begun. The balancer may move it too.
             int newPrimaries = cluster.nodes().size() + (splits ? SplitRedis.PARTITIONS : 0);
             int limit = 2 * newPrimaries * RedisWorkload.CONNECTIONS;
-            int needless = workload.needlessAborts(limit);
             stage.say(
                     "%d calls, %d commits, %d aborts, %d of them needless",
                     workload.size(), workload.transactions(true), workload.transactions(false), needless);

@@ -1,10 +1,11 @@
 package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
-import io.aitta.history.Linearizability.Result;
+import io.aitta.history.RedisHistory.Clocks;
 import io.aitta.history.RedisWorkload;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.WatchedKey;
@@ -25,7 +26,7 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
     @Test
     void aSingleRedisCouldHaveProducedTheHistoryOfANode() {
         try (var workload = new RedisWorkload(number -> connect())) {
-            runAndCheck(workload, CALLS / 1_000);
+            runAndCheck(workload, Clocks.ONE, CALLS / 1_000);
         }
     }
 
@@ -34,7 +35,7 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
     void aSingleRedisCouldHaveProducedTheHistoryOfEightPartitions() {
         table = SplitRedis.create(aitta);
         try (var workload = new RedisWorkload(number -> connect())) {
-            runAndCheck(workload, CALLS / 1_000);
+            runAndCheck(workload, Clocks.PER_KEY, CALLS / 1_000);
         }
     }
 
@@ -44,7 +45,7 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
     void theModelAcceptsARealRedisWithoutNeedlessAborts(@TempDir Path directory) throws IOException {
         try (var redis = RealRedis.Current.REDIS_8.start(directory);
                 var workload = new RedisWorkload(number -> new RespClient(redis.address()))) {
-            runAndCheck(workload, 0);
+            runAndCheck(workload, Clocks.ONE, 0);
         }
     }
 
@@ -70,15 +71,14 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
             workload.execute(1, List.of(List.of("RPUSH", "list2", "2"), List.of("RPUSH", "list1", "1")));
 
             assertThat(popped.join()).isEqualTo(List.of("list1", "1"));
-            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+            assertThat(workload.check(Clocks.ONE)).isZero();
         }
     }
 
-    private static void runAndCheck(RedisWorkload workload, int maxNeedlessAborts) {
+    private static void runAndCheck(RedisWorkload workload, Clocks clocks, int maxNeedlessAborts) {
         workload.runWhile(1, () -> workload.size() < CALLS);
 
-        assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
-        assertThat(workload.needlessAborts(maxNeedlessAborts)).isLessThanOrEqualTo(maxNeedlessAborts);
+        assertThat(workload.check(clocks)).isLessThanOrEqualTo(maxNeedlessAborts);
         assertThat(workload.transactions(true)).as("commits").isGreaterThan(CALLS / 100);
         assertThat(workload.transactions(false)).as("aborts").isPositive();
     }
@@ -101,14 +101,12 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
             workload.call(1, List.of("ZADD", "jobs", "7", "7"));
             workload.call(0, List.of("ZRANGE", "jobs", "0", "-1"));
             workload.call(1, List.of("ZREM", "jobs", "7"));
-            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
+            assertThat(workload.check(Clocks.ONE)).isZero();
 
             workload.execute(0, List.of(List.of("ZREM", "jobs", "7")));
 
-            assertThat(workload.check())
-                    .isInstanceOfSatisfying(
-                            Result.NotLinearizable.class,
-                            found -> assertThat(found.impossible()).asString().contains("EXEC"));
+            assertThatThrownBy(() -> workload.check(Clocks.ONE))
+                    .hasMessageStartingWith("no order explains the reply of connection 0 EXEC");
         }
     }
 
@@ -119,8 +117,7 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
             expect(send(client, "SET string1 1", "DEL string1"), "OK", "1");
             workload.execute(0, List.of(List.of("GET", "string1")));
 
-            assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
-            assertThat(workload.needlessAborts(5)).isEqualTo(1);
+            assertThat(workload.check(Clocks.ONE)).isEqualTo(1);
         }
     }
 }

@@ -23,6 +23,7 @@ import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -43,6 +44,24 @@ import org.jspecify.annotations.Nullable;
  * outcome or an error.
  */
 public final class Fragment {
+    /** How a fragment is sent, which also decides with which other fragments it may share a group. */
+    enum Kind {
+        /** A read that is served together with the reads of its own partition. */
+        READ,
+        /** A read that may also be served together with the reads of other partitions, by watermark. */
+        STRONG_READ,
+        /** A request that goes through its lane, and whose reply is logged. */
+        WRITE,
+        /**
+         * A read-only script of a split table. It goes through its lane, because an undeclared key may lead it to the
+         * coordinator, but it is {@linkplain Fragment#isRepeatable repeatable}.
+         */
+        SCRIPT,
+        /** A {@linkplain ReadAttempts read attempt}, which becomes a {@link #WRITE} if the replica declines it. */
+        WRITE_ATTEMPT,
+        /** A read attempt that becomes a {@link #SCRIPT} if the replica declines it. */
+        SCRIPT_ATTEMPT
+    }
 
     private static final int SMALL_OUTCOME_BYTES = 256;
 
@@ -71,21 +90,12 @@ public final class Fragment {
     /** The read operation; null if the fragment is a write. */
     final @Nullable GetOperation read;
 
-    /**
-     * Whether the fragment is repeated if it {@link #hasLostReply}, so that the coordinator need not log its reply. That includes
-     * any read-only script of a split table, because an undeclared key may lead it to the coordinator.
-     */
-    final boolean isRepeatable;
+    /** READ, WRITE or SCRIPT as planned. Only {@link #start} and {@link #endAttempt} change the kind. */
+    private Kind kind;
 
     /** The command that this fragment belongs to; set when the command starts. */
     @SuppressWarnings("NullAway.Init")
     PendingCommand run;
-
-    /** Whether this read may be served together with the reads of other partitions; set when the command starts. */
-    boolean joinsOtherPartitions;
-
-    /** Whether this write is first sent as a {@linkplain ReadAttempts read attempt}; set when the command starts. */
-    boolean isAttempt;
 
     /** The fragment's result; null while the fragment is pending, or if it has failed with {@link #error} instead. */
     @Nullable
@@ -109,7 +119,48 @@ public final class Fragment {
         this.partition = table.idOf(slots);
         this.request = request;
         this.read = read;
-        this.isRepeatable = read != null || table.partitions() > 1 && DataCommands.readsByScript(request);
+        if (read != null) {
+            kind = Kind.READ;
+        } else {
+            kind = table.partitions() > 1 && DataCommands.readsByScript(request) ? Kind.SCRIPT : Kind.WRITE;
+        }
+    }
+
+    /**
+     * Settles the kind when the fragment's command starts in a pipeline.
+     *
+     * @param level the consistency with which the client reads keys
+     */
+    void start(ReadLevel level, WritingScripts writingScripts) {
+        if (isRead()) {
+            kind = level == ReadLevel.STRONG ? Kind.STRONG_READ : Kind.READ;
+        } else if (!isForCoordinator() && ReadAttempts.isPossible(request) && !writingScripts.skipsAttempt(request)) {
+            kind = isRepeatable() ? Kind.SCRIPT_ATTEMPT : Kind.WRITE_ATTEMPT;
+        }
+    }
+
+    /** Makes a read attempt go through its lane instead. Does nothing to other kinds. */
+    void endAttempt() {
+        if (isAttempt()) {
+            kind = isRepeatable() ? Kind.SCRIPT : Kind.WRITE;
+        }
+    }
+
+    Kind kind() {
+        return kind;
+    }
+
+    boolean isAttempt() {
+        return kind == Kind.WRITE_ATTEMPT || kind == Kind.SCRIPT_ATTEMPT;
+    }
+
+    boolean usesLane() {
+        return kind == Kind.WRITE || kind == Kind.SCRIPT;
+    }
+
+    /** Whether the fragment is repeated if it {@link #hasLostReply}, so that the coordinator need not log its reply. */
+    boolean isRepeatable() {
+        return kind != Kind.WRITE && kind != Kind.WRITE_ATTEMPT;
     }
 
     /** Whether the fragment's declared keys belong to several partitions. */
@@ -215,7 +266,7 @@ public final class Fragment {
 
     synchronized void onWriteReply(WriteReply reply) {
         run.context().setStages(reply);
-        if (!isRepeatable) {
+        if (!isRepeatable()) {
             run.context().countAsWrite();
         }
         if (reply instanceof WriteReply.Done done) {

@@ -58,14 +58,6 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
-    /** Decides, once, whether a fragment is first sent as a {@linkplain ReadAttempts read attempt}. */
-    boolean choosesAttempt(Fragment fragment) {
-        return fragment.mayWrite()
-                && !fragment.isForCoordinator()
-                && ReadAttempts.isPossible(fragment.request)
-                && !writingScripts.skipsAttempt(fragment.request);
-    }
-
     /**
      * Runs a group of fragments. If the first reads are slow or large, a key has just changed, or a read attempt is declined, the
      * remaining fragments are not run, and stay {@link Fragment#isPending pending}.
@@ -73,13 +65,16 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
      * @param group only reads, only read attempts, only read-only scripts, or only writes. They may be for several partitions, and still keep their order
      */
     CompletableFuture<Void> runFirst(List<Fragment> group, ReadLevel level, long deadlineNanos) {
+        return switch (group.get(0).kind()) {
+            case READ, STRONG_READ -> readFirst(group, level, deadlineNanos);
+            case WRITE -> write(group, deadlineNanos);
+            case SCRIPT -> readThroughLanes(group, deadlineNanos, 0);
+            case WRITE_ATTEMPT, SCRIPT_ATTEMPT -> attempt(group, level, deadlineNanos, 0);
+        };
+    }
+
+    private CompletableFuture<Void> readFirst(List<Fragment> group, ReadLevel level, long deadlineNanos) {
         var first = group.get(0);
-        if (first.isAttempt) {
-            return attempt(group, level, deadlineNanos, 0);
-        }
-        if (!first.isRead()) {
-            return first.isRepeatable ? readThroughLanes(group, deadlineNanos, 0) : write(group, deadlineNanos);
-        }
         var leading = leadingOfOnePartition(group);
         var run = leading.size() < group.size() || first.isForCoordinator() && group.size() > 1
                 ? divide(group)
@@ -129,7 +124,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                         group.forEach(fragment -> fragment.error = ApiException.of(rejection));
                         return CompletableFuture.completedFuture(null);
                     }
-                    group.forEach(fragment -> fragment.isAttempt = false);
+                    group.forEach(Fragment::endAttempt);
                     return runFirst(group, ofClient, deadlineNanos);
                 });
     }
@@ -149,7 +144,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                 if (outcomes.get(i).getDeclineMayRecur()) {
                     writingScripts.onDeclined(fragment.request);
                 }
-                fragment.isAttempt = false;
+                fragment.endAttempt();
                 return;
             }
             fragment.outcome = outcomes.get(i).getAttempt();
@@ -222,7 +217,9 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                 : planned.stream().filter(fragment -> !fragment.endsAtSwitch()).toList();
         return send(group, routes, deadlineNanos).thenCompose(done -> {
             int from = group.size();
-            while (from > 0 && group.get(from - 1).isPausedBySwitch(routing, routes, group.get(0).isRepeatable)) {
+            while (from > 0
+                    && group.get(from - 1)
+                            .isPausedBySwitch(routing, routes, group.get(0).isRepeatable())) {
                 from--;
             }
             if (from == group.size() || !Routing.hasTimeForSwitch(deadlineNanos)) {
@@ -244,7 +241,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
             // A fragment may wait in its pipeline for any time, so a merge may have paused its table since it was
             // planned.
             routing.now().requireInService(routes.name());
-            group.forEach(fragment -> writes.add(fragment.write(routes, fragment.isRepeatable)));
+            group.forEach(fragment -> writes.add(fragment.write(routes, fragment.isRepeatable())));
         } catch (ApiException rejected) {
             group.forEach(fragment -> fragment.error = rejected);
             return CompletableFuture.completedFuture(null);

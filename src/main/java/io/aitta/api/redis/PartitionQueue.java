@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Iterators;
 import com.google.common.collect.Lists;
+import io.aitta.api.redis.Fragment.Kind;
 import io.aitta.common.PartitionId;
 import io.aitta.common.WriteRun;
 import java.util.ArrayDeque;
@@ -53,34 +54,29 @@ final class PartitionQueue {
 
     /** @param isContinued whether this is a follow-up fragment */
     void add(Fragment fragment, boolean isContinued) {
-        if (!isContinued && isWrite(fragment) && endsWithAttemptsAfterWrite()) {
+        if (!isContinued && fragment.kind() == Kind.WRITE && endsWithAttemptsAfterWrite()) {
             turnIntoWrites(waiting.descendingIterator());
         }
         (isContinued ? continued : waiting).add(fragment);
     }
 
-    private static boolean isWrite(Fragment fragment) {
-        return !fragment.isRead() && !fragment.isAttempt && !fragment.isRepeatable;
-    }
-
     /** False if one of the attempts could not share a group with writes: see {@link #areOfOneKind}. */
     private boolean endsWithAttemptsAfterWrite() {
-        if (waiting.isEmpty() || !waiting.getLast().isAttempt) {
+        if (waiting.isEmpty() || !waiting.getLast().isAttempt()) {
             return false;
         }
-        var before = Iterators.tryFind(
-                waiting.descendingIterator(), fragment -> !fragment.isAttempt || fragment.isRepeatable);
-        return before.isPresent() && isWrite(before.get());
+        var before = Iterators.tryFind(waiting.descendingIterator(), fragment -> fragment.kind() != Kind.WRITE_ATTEMPT);
+        return before.isPresent() && before.get().kind() == Kind.WRITE;
     }
 
     /** Changes the fragments up to the first one that is no read attempt. */
     private static void turnIntoWrites(Iterator<Fragment> fragments) {
         while (fragments.hasNext()) {
             var next = fragments.next();
-            if (!next.isAttempt) {
+            if (!next.isAttempt()) {
                 return;
             }
-            next.isAttempt = false;
+            next.endAttempt();
         }
     }
 
@@ -99,12 +95,15 @@ final class PartitionQueue {
                 }
             }
         }
-        if (spansPartitions && !group.isEmpty() && group.size() < MAX_READS && group.get(0).joinsOtherPartitions) {
+        if (spansPartitions
+                && !group.isEmpty()
+                && group.size() < MAX_READS
+                && group.get(0).kind() == Kind.STRONG_READ) {
             extendRunOfReads(group);
         }
         isBusy = !group.isEmpty();
         if (isBusy) {
-            isAttempting = group.get(0).isAttempt;
+            isAttempting = group.get(0).isAttempt();
             describeRun(group);
         }
         return group;
@@ -113,7 +112,7 @@ final class PartitionQueue {
     private void extendRunOfReads(List<Fragment> group) {
         while (group.size() < MAX_READS_OF_RUN) {
             var from = continued.isEmpty() ? waiting : continued;
-            if (from.isEmpty() || !from.peek().joinsOtherPartitions) {
+            if (from.isEmpty() || from.peek().kind() != Kind.STRONG_READ) {
                 return;
             }
             group.add(from.poll());
@@ -123,10 +122,7 @@ final class PartitionQueue {
     /** Lets the estimate of a split repeat {@link #isLongRunOfWrites} for other partitions. */
     private void describeRun(List<Fragment> group) {
         var first = group.get(0);
-        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS
-                && !first.isRead()
-                && !first.isAttempt
-                && !first.table.isRedisCluster()) {
+        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS && first.usesLane() && !first.table.isRedisCluster()) {
             WriteRun.of(runFrom(group).map(fragment -> fragment.slots).iterator())
                     .ifPresent(run ->
                             group.forEach(fragment -> fragment.run.context().setRun(run)));
@@ -154,16 +150,11 @@ final class PartitionQueue {
 
     /** A read-only script shares no group with writes, because its repetition would see the writes behind it. */
     private static boolean areOfOneKind(Fragment first, Fragment next) {
-        return first.isRead() == next.isRead()
-                && first.isAttempt == next.isAttempt
-                && first.isRepeatable == next.isRepeatable;
+        return first.kind() == next.kind() || first.isRead() && next.isRead();
     }
 
     private static boolean mayJoinRun(Fragment first, Fragment fragment) {
-        return areOfOneKind(first, fragment)
-                && !fragment.isRead()
-                && !fragment.isAttempt
-                && !fragment.needsItsPartition();
+        return areOfOneKind(first, fragment) && fragment.usesLane() && !fragment.needsItsPartition();
     }
 
     /** Whether a group and the writes that follow it change the partition so often that the coordinator is faster. */
@@ -175,7 +166,7 @@ final class PartitionQueue {
     }
 
     private static boolean hasCapacity(List<Fragment> group, Fragment next) {
-        return group.size() < (next.isRead() || next.isAttempt ? MAX_READS : MAX_WRITES);
+        return group.size() < (next.usesLane() ? MAX_WRITES : MAX_READS);
     }
 
     /** Ends the group in progress. Its fragments that are still pending go back to the front of the queue. */
@@ -185,9 +176,9 @@ final class PartitionQueue {
                 continued.addFirst(fragment);
             }
         }
-        if (isAttempting && !Iterables.all(group, fragment -> fragment.isAttempt)) {
+        if (isAttempting && !Iterables.all(group, Fragment::isAttempt)) {
             // A pipeline often repeats one script. If each call were declined by itself, each would wait for a commit.
-            continued.forEach(fragment -> fragment.isAttempt = false);
+            continued.forEach(Fragment::endAttempt);
             turnIntoWrites(waiting.iterator());
         }
         isBusy = false;

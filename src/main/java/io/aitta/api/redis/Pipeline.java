@@ -18,7 +18,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -237,8 +236,7 @@ final class Pipeline {
                 run.context().countAsRead();
                 run.context().addBytes(fragment.request.getSerializedSize());
             }
-            fragment.joinsOtherPartitions = fragment.isRead() && client.levelOfKeyReads() == ReadLevel.STRONG;
-            fragment.isAttempt = services.fragments().choosesAttempt(fragment);
+            fragment.start(client.levelOfKeyReads(), services.fragments().writingScripts());
             if (fragment.mayWrite() && !ReadAttempts.mayBeStale(fragment.request)) {
                 client.beginWrite();
             }

@@ -121,7 +121,7 @@ public final class Routing {
             return true;
         }
         // A replica may have applied the seal, or be removed, before this node learns that the switch has begun.
-        boolean isSwitching = load.isPresent() && load.get().switchEpoch() != 0;
+        boolean isSwitching = load.filter(LoadInfo::isSwitching).isPresent();
         return switch (error.reason()) {
             case TABLE_PAUSED ->
                 isSwitching
@@ -161,8 +161,7 @@ public final class Routing {
      * response were lost with the old replicas, nobody could tell its outcome any more.
      */
     public boolean isSwitching(TableRoutes table) {
-        var load = topology.loadOf(table.name());
-        return load.isPresent() && load.get().switchEpoch() != 0;
+        return topology.loadOf(table.name()).filter(LoadInfo::isSwitching).isPresent();
     }
 
     /** Completes, on another thread, after a short pause, and when the switch is over or the deadline is near. */

@@ -26,6 +26,7 @@ import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.topology.TableInfo;
 import java.nio.charset.StandardCharsets;
 import java.util.BitSet;
 import java.util.Collection;
@@ -198,6 +199,11 @@ public final class RoutingTable {
         return now != null && now.hasReplaced(old.tableEpoch()) ? Optional.of(now) : Optional.empty();
     }
 
+    /** Null if there is no such table. */
+    public @Nullable TableRoutes find(String name) {
+        return tables.get(name);
+    }
+
     /** @throws ApiException if there is no such table */
     public TableRoutes table(String name) {
         TableRoutes routes = tables.get(name);
@@ -327,7 +333,7 @@ public final class RoutingTable {
 
         /** Whether a load has created this generation after the table of that epoch. */
         public boolean hasReplaced(long earlierTableEpoch) {
-            return tableEpoch() > earlierTableEpoch && !table.getLoadSource().isEmpty();
+            return TableInfo.hasReplaced(table, earlierTableEpoch);
         }
 
         public int partitions() {

@@ -272,7 +272,7 @@ public final class TopologyPlacements implements Placements {
     public boolean isReplaced(PartitionId partition) {
         return topology.get()
                 .table(partition.table())
-                .filter(table -> table.beginsWithLoad() && table.createdEpoch().value() > partition.tableEpoch())
+                .filter(table -> TableInfo.hasReplaced(table.message(), partition.tableEpoch()))
                 .isPresent();
     }
 

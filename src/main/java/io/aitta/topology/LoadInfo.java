@@ -70,7 +70,7 @@ public final class LoadInfo extends RecordView<LoadRecord> {
 
     /** Whether the table may be sealed for this load. */
     public boolean pausesTable() {
-        return isMerge() || switchEpoch() != 0;
+        return isMerge() || isSwitching();
     }
 
     public boolean keepsOptions() {
@@ -84,6 +84,10 @@ public final class LoadInfo extends RecordView<LoadRecord> {
     /** The topology epoch in which the current attempt to switch began; 0 if no switch is in progress. */
     public long switchEpoch() {
         return record.getSwitchEpoch();
+    }
+
+    public boolean isSwitching() {
+        return switchEpoch() != 0;
     }
 
     /** Whether the load relies on the seal of this topology epoch. */

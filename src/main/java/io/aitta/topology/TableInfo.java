@@ -219,6 +219,12 @@ public final class TableInfo extends RecordView<TableRecord> {
         return !message().getLoadSource().isEmpty();
     }
 
+    /** Whether a load has created this generation after the table of that epoch. */
+    public static boolean hasReplaced(Table generation, long earlierTableEpoch) {
+        return generation.getCreatedEpoch() > earlierTableEpoch
+                && !generation.getLoadSource().isEmpty();
+    }
+
     /** Returns an empty generation with this table's settings, whose Raft groups begin in the given recovery epoch. */
     public TableInfo generation(Epoch created, int partitions, int recoveryEpoch, String source) {
         return with(table -> table.setCreatedEpoch(created.value())

@@ -695,7 +695,7 @@ final class CheckRules {
 
     /** Only the orchestrator knows whether the command of a load is still running, so every load is reported. */
     private void load(LoadInfo load) {
-        String pause = load.switchEpoch() != 0 ? "reads and writes" : load.isMerge() ? "writes" : "";
+        String pause = load.isSwitching() ? "reads and writes" : load.isMerge() ? "writes" : "";
         add(
                         pause.isEmpty() ? CHECK_VERDICT_DEGRADED : CHECK_VERDICT_CRITICAL,
                         CheckKind.CHECK_KIND_LOAD,

@@ -116,21 +116,21 @@ record KvService(
 
     /** Runs a request that waits out the switch of a load. */
     private <R> CompletionStage<R> read(String table, Supplier<CompletionStage<R>> attempt) {
-        var now = routing.now();
-        return now.hasTable(table)
-                ? routing.acrossSwitch(now.table(table), call.deadlineNanos(), routes -> attempt.get())
-                : attempt.get();
+        var planned = routing.now().find(table);
+        return planned == null
+                ? attempt.get()
+                : routing.acrossSwitch(planned, call.deadlineNanos(), routes -> attempt.get());
     }
 
     /** A write of a streaming session is not repeated, because later writes would overtake it. Its client retries it. */
     private <R> CompletionStage<R> write(String table, Supplier<CompletionStage<R>> attempt) {
-        var now = routing.now();
-        if (call.isInStream() || !now.hasTable(table)) {
+        var planned = call.isInStream() ? null : routing.now().find(table);
+        if (planned == null) {
             return attempt.get();
         }
-        return routing.isSwitching(now.table(table)) && Routing.hasTimeForSwitch(call.deadlineNanos())
-                ? routing.awaitSwitch(now.table(table), call.deadlineNanos()).thenCompose(due -> read(table, attempt))
-                : read(table, attempt);
+        return routing.isSwitching(planned) && Routing.hasTimeForSwitch(call.deadlineNanos())
+                ? routing.awaitSwitch(planned, call.deadlineNanos()).thenCompose(due -> read(table, attempt))
+                : routing.acrossSwitch(planned, call.deadlineNanos(), routes -> attempt.get());
     }
 
     /**
@@ -139,9 +139,8 @@ record KvService(
      */
     private <R> CompletionStage<R> batch(
             String table, boolean isRead, Supplier<CompletionStage<R>> attempt, Function<R, List<KeyError>> errors) {
-        var now = routing.now();
+        var planned = routing.now().find(table);
         return attempt.get().thenCompose(response -> {
-            var planned = now.hasTable(table) ? now.table(table) : null;
             var all = errors.apply(response);
             if (planned == null || all.isEmpty() || !isRead && call.isInStream()) {
                 return CompletableFuture.completedFuture(response);

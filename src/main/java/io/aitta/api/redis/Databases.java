@@ -129,7 +129,7 @@ public final class Databases {
                     .node()
                     .topology()
                     .loadOf(table.name())
-                    .filter(load -> load.isMerge() && load.switchEpoch() == 0)
+                    .filter(load -> load.isMerge() && !load.isSwitching())
                     .isPresent()) {
                 throw ApiException.rejectedByReplica(
                         Seals.rejection(SealLevel.SEAL_LEVEL_WRITES).getRejected());

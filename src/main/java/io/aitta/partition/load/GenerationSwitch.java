@@ -96,7 +96,7 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
             return completedFuture(null);
         }
         LoadInfo load = TableLoads.find(now, request.getTable(), request.getGeneration());
-        if (load.switchEpoch() == 0) {
+        if (!load.isSwitching()) {
             throw new LoadFailure(ErrorReason.TABLE_PAUSED, "this node does not know of the switch; try again");
         }
         List<PartitionInfo> old = now.partitionsOf(load.name());
@@ -173,7 +173,7 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
 
     /** Has a deadline of its own, because the attempt may have failed for lack of time. */
     private CompletionStage<?> abort(LoadInfo load) {
-        return load.switchEpoch() == 0
+        return !load.isSwitching()
                 ? completedFuture(null)
                 : node.orchestrator()
                         .submit(

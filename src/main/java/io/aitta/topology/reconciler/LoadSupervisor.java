@@ -145,7 +145,7 @@ public final class LoadSupervisor {
             return cancel(load, "its command has sent no request for " + seconds(maxSilentNanos));
         } else if (ofLoad.stalledNanos >= timeouts.stalledNanos) {
             return cancel(load, "it has paused the table for " + seconds(timeouts.stalledNanos) + " without progress");
-        } else if (load.switchEpoch() != 0 && ofLoad.switchingNanos >= timeouts.switchNanos) {
+        } else if (load.isSwitching() && ofLoad.switchingNanos >= timeouts.switchNanos) {
             return Optional.of(new AbortSwitch(
                     load.name(), load.switchEpoch(), "it was not completed within " + seconds(timeouts.switchNanos)));
         }

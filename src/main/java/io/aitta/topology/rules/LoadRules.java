@@ -188,7 +188,7 @@ final class LoadRules {
     // ---- switching ----------------------------------------------------------------------------------------------
 
     private static TopologyBuilder beginSwitch(Topology topology, LoadInfo load) {
-        if (load.switchEpoch() != 0) {
+        if (load.isSwitching()) {
             return topology.toBuilder();
         }
         LoadInfo sealing = topology.table(load.name())
@@ -203,7 +203,7 @@ final class LoadRules {
     static TopologyBuilder abortSwitch(Topology topology, AbortSwitch abort) {
         var next = topology.toBuilder();
         topology.load(abort.table())
-                .filter(load -> load.switchEpoch() != 0 && load.switchEpoch() == abort.switchEpoch())
+                .filter(load -> load.isSwitching() && load.switchEpoch() == abort.switchEpoch())
                 .ifPresent(load -> next.put(load.withSwitchEpoch(0))
                         .describe("the switch of table '%s' was aborted: %s", load.name(), abort.reason()));
         return next;

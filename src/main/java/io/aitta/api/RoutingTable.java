@@ -27,6 +27,7 @@ import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.topology.TableInfo;
 import java.nio.charset.StandardCharsets;
 import java.util.BitSet;
 import java.util.Collection;
@@ -201,6 +202,11 @@ public final class RoutingTable {
         return now != null && now.hasReplaced(old.tableEpoch()) ? Optional.of(now) : Optional.empty();
     }
 
+    /** Null if there is no such table. */
+    public @Nullable TableRoutes find(String name) {
+        return tables.get(name);
+    }
+
     /** @throws ApiException if there is no such table */
     public TableRoutes table(String name) {
         TableRoutes routes = tables.get(name);
@@ -334,7 +340,7 @@ public final class RoutingTable {
          * {@code earlierTableEpoch}.
          */
         public boolean hasReplaced(long earlierTableEpoch) {
-            return tableEpoch() > earlierTableEpoch && !table.getLoadSource().isEmpty();
+            return TableInfo.hasReplaced(table, earlierTableEpoch);
         }
 
         public int partitions() {

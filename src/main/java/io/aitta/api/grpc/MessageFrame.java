@@ -3,6 +3,7 @@ package io.aitta.api.grpc;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.ApiException;
 import io.aitta.proto.v1.ErrorReason;
+import java.nio.ByteBuffer;
 import org.apache.pekko.util.ByteString;
 
 /** gRPC's length-prefixed message: a one-byte compression flag, a four-byte length, then the payload. */
@@ -47,6 +48,12 @@ final class MessageFrame {
             throw notOneMessage();
         }
         return frame.toArrayUnsafe();
+    }
+
+    /** Returns the frame of an uncompressed message, without copying the message. */
+    static ByteString of(ByteString message) {
+        var header = ByteBuffer.allocate(HEADER_BYTES).putInt(1, message.size());
+        return ByteString.fromArrayUnsafe(header.array()).concat(message);
     }
 
     static ApiException notOneMessage() {

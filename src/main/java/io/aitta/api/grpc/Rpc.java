@@ -91,13 +91,18 @@ final class Rpc {
      * @throws ApiException if the request cannot be decoded, or does not fit into the memory budget
      */
     Message decode(byte[] bytes, int offset, Reservation memory) {
-        memory.resize(DecodedSize.of(method.getInputType(), bytes, offset, bytes.length - offset));
-        memory.requireOpen();
+        chargeForDecoding(bytes, offset, memory);
         try {
             return prototype().getParserForType().parseFrom(bytes, offset, bytes.length - offset);
         } catch (InvalidProtocolBufferException failure) {
             throw MessageFrame.malformed(failure);
         }
+    }
+
+    /** Charges the memory as {@link #decode} does, for a request that is about to be decoded. */
+    void chargeForDecoding(byte[] bytes, int offset, Reservation memory) {
+        memory.resize(DecodedSize.of(method.getInputType(), bytes, offset, bytes.length - offset));
+        memory.requireOpen();
     }
 
     /** Converts a request, such as a {@code DynamicMessage}, to the generated class of its type. */

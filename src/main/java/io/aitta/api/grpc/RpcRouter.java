@@ -52,10 +52,8 @@ import scala.PartialFunction;
  * framing and the size, decodes the message, checks the permission for it, calls the {@link Rpc}, and turns errors into
  * gRPC statuses. Thread-safe.
  *
- * <p>It takes the place of Pekko gRPC's generated handlers. Those handlers decode and encode messages themselves. But a
- * message must be charged to the memory budget before it is decoded or encoded, and a request's permission depends on
- * the table that it names. So the generated handlers could only run behind this class, and would decode every request a
- * second time.
+ * <p>For Admin, Pekko gRPC's generated handler does the decoding and encoding ({@link AdminHandler}), between the same
+ * checks.
  */
 final class RpcRouter {
     private static final Set<String> GRPC_CONTENT = Set.of("grpc", "grpc+proto");
@@ -213,7 +211,7 @@ final class RpcRouter {
             Call call) {
         CompletionStage<HttpResponse> response;
         if (request.entity() instanceof HttpEntity.Strict strict) {
-            response = decodeAndDispatch(rpc, strict.getData(), stream, rights, call);
+            response = dispatchFrame(rpc, strict.getData(), stream, rights, call);
         } else {
             if (rpc.permission.isOpen()) {
                 stream.memory().add(STREAM_BYTES);
@@ -236,49 +234,75 @@ final class RpcRouter {
                     .copy()
                     .thenCompose(last -> {
                         byte[] message = last.orElseThrow(MessageFrame::notOneMessage);
-                        return dispatch(rpc, rpc.decode(message, 0, call.memory()), stream, rights, call);
+                        return dispatch(rpc, message, 0, stream, rights, call);
                     })
                     .exceptionally(failure -> errorResponse(call.context(), failure));
         }
         return response.whenComplete((result, failure) -> call.memory().close());
     }
 
-    private CompletionStage<HttpResponse> decodeAndDispatch(
+    private CompletionStage<HttpResponse> dispatchFrame(
             Rpc rpc, ByteString frame, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
         try {
             call.memory().admit(frame.size());
-            Message message = rpc.decode(
-                    MessageFrame.checked(frame, settings.get().maxMessageBytes()),
-                    MessageFrame.HEADER_BYTES,
-                    call.memory());
-            return dispatch(rpc, message, stream, rights, call)
+            byte[] bytes = MessageFrame.checked(frame, settings.get().maxMessageBytes());
+            return dispatch(rpc, bytes, MessageFrame.HEADER_BYTES, stream, rights, call)
                     .exceptionally(failure -> errorResponse(call.context(), failure));
         } catch (RuntimeException failure) {
             return CompletableFuture.completedFuture(errorResponse(call.context(), failure));
         }
     }
 
+    /** Serves the encoded request that extends from {@code offset} to the end of {@code bytes}. */
     private CompletionStage<HttpResponse> dispatch(
-            Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
+            Rpc rpc,
+            byte[] bytes,
+            int offset,
+            Http2Streams.Stream stream,
+            GrpcAuthorizer.CallerPermissions rights,
+            Call call) {
+        if (AdminHandler.serves(rpc.method)) {
+            var encoded = ByteString.fromArrayUnsafe(bytes).drop(offset);
+            rpc.chargeForDecoding(bytes, offset, call.memory());
+            // For the handler's copy of the request.
+            call.memory().require(encoded.size());
+            return AdminHandler.handle(
+                    rpc.method,
+                    encoded,
+                    message -> serveUnary(rpc, message, stream, rights, call),
+                    failure -> trailers(recordFailure(call.context(), failure)),
+                    system);
+        }
+        Message message = rpc.decode(bytes, offset, call.memory());
+        if (rpc.method.isServerStreaming()) {
+            return CompletableFuture.completedFuture(serveStream(rpc, message, stream, rights, call));
+        }
+        return serveUnary(rpc, message, stream, rights, call)
+                .thenApply(
+                        reply -> GrpcMarshalling.marshal(reply, MessageSerializer.INSTANCE, writer, system, TRAILERS));
+    }
+
+    /** Checks the permission, the quotas and the deadline of a decoded request. */
+    private static void admit(Rpc rpc, Message message, GrpcAuthorizer.CallerPermissions rights, Call call) {
         call.context().setTable(rpc.tableOf(message));
         call.context().addBytes(message.getSerializedSize());
         rights.admit(rpc.permission, message);
         call.requireNotExpired();
-        if (rpc.method.isServerStreaming()) {
-            return CompletableFuture.completedFuture(serveStream(rpc, message, stream, rights, call));
-        }
-        return rights.audited(message, () -> rpc.callUnary(message, call))
-                .thenApply(reply -> unaryResponse(reply, stream, call));
     }
 
-    private HttpResponse unaryResponse(Message message, Http2Streams.Stream stream, Call call) {
-        call.memory().close();
-        if (!stream.sending(message.getSerializedSize())) {
-            throw connectionClosed();
-        }
-        call.context().addBytes(message.getSerializedSize());
-        recorder.done(call.context());
-        return GrpcMarshalling.marshal(message, MessageSerializer.INSTANCE, writer, system, TRAILERS);
+    /** Checks and executes a request, and charges its response to the memory budget before the caller encodes it. */
+    private CompletionStage<Message> serveUnary(
+            Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
+        admit(rpc, message, rights, call);
+        return rights.audited(message, () -> rpc.callUnary(message, call)).thenApply(reply -> {
+            call.memory().close();
+            if (!stream.sending(reply.getSerializedSize())) {
+                throw connectionClosed();
+            }
+            call.context().addBytes(reply.getSerializedSize());
+            recorder.done(call.context());
+            return reply;
+        });
     }
 
     private HttpResponse streamingResponse(Source<Message, NotUsed> responses, Http2Streams.Stream stream) {
@@ -305,6 +329,7 @@ final class RpcRouter {
      */
     private HttpResponse serveStream(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
+        admit(rpc, message, rights, call);
         // The decoded request stays in memory as long as the stream is open, so its charge moves to the stream.
         stream.memory().add(STREAM_BYTES + call.memory().bytes());
         return streamingResponse(
@@ -355,9 +380,14 @@ final class RpcRouter {
     }
 
     private HttpResponse errorResponse(RequestContext context, Throwable failure) {
+        return GrpcExceptionHandler.standard(recordFailure(context, failure), TRAILERS, writer, system);
+    }
+
+    /** Counts and logs a failed request, and returns the error for its client. */
+    private ApiException recordFailure(RequestContext context, Throwable failure) {
         var error = ApiException.of(failure);
         recorder.failed(context, error);
-        return GrpcExceptionHandler.standard(error.ofRequest(context.requestId()), TRAILERS, writer, system);
+        return error.ofRequest(context.requestId());
     }
 
     private static Trailers trailers(ApiException error) {

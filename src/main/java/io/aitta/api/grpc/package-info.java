@@ -7,9 +7,12 @@
  * <p><b>Streaming sessions</b> carry many calls over one gRPC stream, without the cost of a stream for each.
  * {@code PipelineStage} applies backpressure while the client does not read the responses.
  *
- * <p><b>Dispatch is our own</b> ({@code RpcRouter}). A request must be charged to the memory budget before it is
- * decoded, and authorized after. Pekko gRPC's generated handlers have no place for either. Behind our checks they
- * decoded each request a second time, and served a third fewer unary reads.
+ * <p><b>Admin is served by Pekko gRPC's generated handler</b> ({@code AdminHandler}). {@code RpcRouter} checks the token
+ * and charges the request to the memory budget before the handler decodes it, and checks the permission afterwards.
+ *
+ * <p><b>The other services have our own dispatch</b> ({@code RpcRouter}, {@code Rpc}), as have the two methods of Admin
+ * that give clients the topology. A generated handler starts a stream for each request, copies the request, and
+ * continues in the JVM's common pool, which is too costly for reads and writes.
  *
  * <h2>Where things are decided</h2>
  *

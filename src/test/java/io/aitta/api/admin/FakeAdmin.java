@@ -38,6 +38,9 @@ public final class FakeAdmin {
     /** Admin commands that the orchestrator received, oldest first. */
     public final List<Message> submitted = new CopyOnWriteArrayList<>();
 
+    /** The stack of the thread that submitted the last admin command. */
+    public volatile List<StackTraceElement> lastStack = List.of();
+
     public volatile OrchestratorReply response = new OrchestratorReply.Done(4, 0);
     public final Function<Call, Admin> service;
 
@@ -58,6 +61,7 @@ public final class FakeAdmin {
                 .create(
                         (command, deadlineNanos) -> {
                             submitted.add(command);
+                            lastStack = List.of(Thread.currentThread().getStackTrace());
                             if (response instanceof OrchestratorReply.Done
                                     && command instanceof TransferPrimaryRequest transfer) {
                                 elect(transfer, view);

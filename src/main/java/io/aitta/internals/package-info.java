@@ -26,7 +26,7 @@
  *   <li>{@code Http1Engine}, {@code Http2Engine} and {@code HttpConnections}: the public {@code bind} has no place for
  *       a stage between TLS and the engine, and cannot close a single connection. Compare them with the way in which
  *       the new release's {@code bind} assembles a connection, and run the tests of the gRPC and HTTP ports.
- *   <li>{@code HpackDecoder}: the engine does not limit the decoded size of headers, so {@code HeaderBlockValidator}
+ *   <li>{@code HpackDecoder}: the engine does not tell how much heap parsed headers take, so {@code HeaderBlockValidator}
  *       measures them with the same decoder. Check that the engine still uses this decoder.
  *   <li>{@code GrpcWriters}: the public API returns a writer only by negotiating with a request, and might choose
  *       compression. Any gRPC test covers it.

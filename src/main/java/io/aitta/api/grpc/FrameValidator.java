@@ -28,8 +28,9 @@ import org.apache.pekko.util.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the bytes of one HTTP/2 client against the limits that pekko-http 1.3.0 lacks, and forwards only complete,
- * valid frames. It holds at most one frame and one header block. DATA payloads are neither inspected nor copied. Not
+ * Checks the bytes of one HTTP/2 client before the engine of Pekko HTTP sees them, and forwards only complete, valid
+ * frames. It limits the size of frames and header blocks, and the rate of control frames, which the engine does less
+ * strictly or not at all. It holds at most one frame and one header block, and does not inspect DATA payloads. Not
  * thread-safe.
  */
 final class FrameValidator {

@@ -18,13 +18,13 @@
  *   <li>{@code resp}: the parser of requests and the encoder of replies.
  * </ul>
  *
- * <p><b>Connections</b> use the Netty that is part of gRPC's Java client. {@code Sockets} assigns each to a
+ * <p><b>Connections</b> run on Netty. {@code Sockets} assigns each to a
  * {@code RoundEventLoop}, whose thread alternates between the I/O of all its sockets and a round of their commands. So
  * a read that is in memory never changes threads. Netty's handlers only move bytes ({@code ClientSocket}); commands run
  * outside of Netty ({@code Connection}), so that another thread can take over the loop if one of them is slow.
  *
  * <p><b>Redis commands</b> are sent to the partition as the client's arguments, and their outcome is the reply. Each
- * command on keys is one function over {@code KeySpace}, collected in {@code kv.redis.DataCommands}. A write runs on
+ * command on keys is one function over {@code KeySpace}, collected in {@code DataCommands}. A write runs on
  * the primary; a read runs on any replica that may serve it, over a read-only view ({@code Queries}). In the port,
  * {@code CommandPlanner} makes a command a {@code Fragment} for its keys' partition, or for the coordinator if they have several, and
  * {@code FragmentQueues} keeps the fragments of a connection in order. {@code MULTI} is one operation with several

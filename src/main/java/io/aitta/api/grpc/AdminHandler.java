@@ -31,13 +31,13 @@ final class AdminHandler {
 
     /**
      * Whether the generated handler serves a method. The handler continues each request in the JVM's common pool, which
-     * an application with an embedded node may block. So it does not serve the two methods that clients need to route
-     * their reads and writes.
+     * an application with an embedded node may block. So it serves neither GetTopology nor Admin's one stream,
+     * WatchTopology: clients need both to route their reads and writes.
      */
     static boolean serves(MethodDescriptor method) {
         return method.getFile().equals(AdminProto.getDescriptor())
-                && !method.getName().equals("GetTopology")
-                && !method.getName().equals("WatchTopology");
+                && !method.isServerStreaming()
+                && !method.getName().equals("GetTopology");
     }
 
     /**

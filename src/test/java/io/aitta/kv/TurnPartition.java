@@ -1,6 +1,6 @@
 package io.aitta.kv;
 
-import static io.aitta.kv.TurnWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;

@@ -1,6 +1,6 @@
 package io.aitta.kv;
 
-import static io.aitta.kv.TurnWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 
 import com.google.common.collect.Iterables;
 import io.aitta.kv.TurnHistory.Call;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
-import io.aitta.sim.VirtualTime;
+import io.aitta.sim.World;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -13,7 +13,6 @@ import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -22,14 +21,12 @@ import java.util.stream.IntStream;
  * fill their disks, have cold rows and lagging replicas, and their clocks differ. A Raft group is reduced to a log that
  * commits after a delay; {@code ShellSimulationTest} has real replicas.
  */
-final class TurnWorld {
-    static final long MILLI = 1_000_000;
+final class TurnWorld extends World<Random> {
     static final int KEYS = 6;
 
     private static final long START_MICROS = 1_700_000_000_000_000L;
     private static final int CLIENTS = 5;
 
-    final Random random;
     final TurnBug bug;
     final Map<Integer, TurnPartition> partitions = new TreeMap<>();
     final TurnCoordinator coordinator;
@@ -56,22 +53,18 @@ final class TurnWorld {
     boolean hasFaults = true;
     boolean hasRecoveries;
 
-    final VirtualTime time = new VirtualTime();
     private final List<TurnClient> clients =
             IntStream.range(0, CLIENTS).mapToObj(id -> new TurnClient(this, id)).toList();
-    private final boolean isVerbose;
     private final double lossRate;
     private final double delayRate;
     private final int faultPauseMillis;
 
-    // These are kept, because a blocked attempt catches what the events during its wait throw.
-    private AssertionError failure;
+    /** Kept, as a failure is, because a blocked attempt catches what the events during its wait throw. */
     private RuntimeException crash;
 
     TurnWorld(long seed, TurnBug bug, boolean isVerbose) {
-        this.random = new Random(new SplittableRandom(seed).nextLong());
+        super(new Random(new SplittableRandom(seed).nextLong()), printedIf(isVerbose));
         this.bug = bug;
-        this.isVerbose = isVerbose;
         lossRate = pick(List.of(0.0, 0.01, 0.04));
         delayRate = pick(List.of(0.01, 0.05, 0.2));
         faultPauseMillis = pick(List.of(100, 400, 1500));
@@ -115,7 +108,7 @@ final class TurnWorld {
         clients.forEach(client -> client.start(requests));
         // The bugs of reads have scenarios of their own, and the search for the other bugs needs no such reads.
         reads.start(bug == TurnBug.NONE ? 3 * requests : 0);
-        injectFaults();
+        repeat(() -> random.nextInt(2 * faultPauseMillis) * MILLI, () -> hasFaults, this::injectFault);
         BooleanSupplier areDone = () -> clients.stream().allMatch(TurnClient::isDone);
         runUntil(areDone, 12_000);
         hasFaults = false;
@@ -149,31 +142,22 @@ final class TurnWorld {
             try {
                 time.resume();
             } catch (Invariant.Broken | AssertionError broken) {
-                failure = failure != null ? failure : new AssertionError(broken.getMessage(), broken);
+                failed(new AssertionError(broken.getMessage(), broken));
             } catch (RuntimeException bug) {
                 crash = bug;
             }
             if (crash != null) {
                 throw crash;
-            } else if (failure != null) {
-                throw failure;
             }
+            throwIfFailed();
         }
         return condition.getAsBoolean();
     }
 
     // ---- faults -------------------------------------------------------------------------------------------------
 
-    private void injectFaults() {
-        after(random.nextInt(2 * faultPauseMillis) * MILLI, () -> {
-            if (hasFaults) {
-                injectFault(pick(List.copyOf(partitions.values())));
-                injectFaults();
-            }
-        });
-    }
-
-    private void injectFault(TurnPartition partition) {
+    private void injectFault() {
+        var partition = pick(List.copyOf(partitions.values()));
         switch (random.nextInt(isMostlyLocal ? 4 : 10)) {
             case 0, 1, 2 -> coordinator.failOver();
             case 3, 4, 5 -> partition.failOver(random.nextInt(100) * MILLI);
@@ -224,22 +208,8 @@ final class TurnWorld {
         return random.nextInt(200);
     }
 
-    boolean chance(double probability) {
-        return random.nextDouble() < probability;
-    }
-
-    <T> T pick(List<T> choices) {
-        return choices.get(random.nextInt(choices.size()));
-    }
-
     void count(String what) {
         counts.merge(what, 1, Integer::sum);
         trace(() -> what);
-    }
-
-    void trace(Supplier<String> line) {
-        if (isVerbose) {
-            System.out.println(time.nanos() / 1000 + " " + line.get());
-        }
     }
 }

@@ -50,7 +50,7 @@ import java.util.stream.IntStream;
  * <p>A {@linkplain #measured measured} cluster has any size and the default settings, and only the faults that its test
  * causes. It counts what they cost.
  */
-final class ClusterSimulation {
+final class ClusterSimulation extends World<SplittableRandom> {
     static final int NODES = 5;
     private static final long TROUBLE_NANOS = 25_000 * Plan.MS;
     private static final long MAX_DELAY_NANOS = 200 * Plan.MS;
@@ -58,8 +58,7 @@ final class ClusterSimulation {
     /** The maximum time without progress: until another move begins, or everything is done. */
     private static final long TIMEOUT_NANOS = 60_000 * Plan.MS;
 
-    final VirtualTime time = new VirtualTime();
-    final SplittableRandom random;
+    final Links<NodeId> links = new Links<>(time);
     final ClusterBug bug;
     final Operations operations = new Operations();
     final ClusterChecks checks = new ClusterChecks(this);
@@ -72,10 +71,8 @@ final class ClusterSimulation {
     /** Present if the cluster is measured. */
     final Optional<SimControlPlane> measured;
 
-    private final Trace trace;
     private final Map<NodeId, SimNode> nodes = new LinkedHashMap<>();
     private final Map<PartitionId, SimGroup> groups = new HashMap<>();
-    private final Set<NodeId> cutOff = new HashSet<>();
     /** The children that log entries create, by the identity of their batches. */
     private final Map<byte[], PartitionId> splitEntries = new IdentityHashMap<>();
 
@@ -92,9 +89,8 @@ final class ClusterSimulation {
             ClusterBug bug,
             int partitions,
             Trace trace) {
-        this.random = random;
+        super(random, trace);
         this.bug = bug;
-        this.trace = trace;
         this.maxSnapshotNanos = maxSnapshotNanos;
         this.trimsLogs = trimsLogs;
         this.config = new RaftConfig(
@@ -124,9 +120,8 @@ final class ClusterSimulation {
     }
 
     private ClusterSimulation(long seed, Settings defaults) {
-        this.random = new SplittableRandom(seed);
+        super(new SplittableRandom(seed), null);
         this.bug = ClusterBug.NONE;
-        this.trace = null;
         this.maxSnapshotNanos = MAX_SNAPSHOT_NANOS;
         this.trimsLogs = false;
         this.config = ReplicaSettings.read(new LiveSettings(defaults)).replication();
@@ -233,7 +228,7 @@ final class ClusterSimulation {
     void end() {
         trace("trouble is over");
         troubled = false;
-        cutOff.clear();
+        links.heal();
         nodes.values().forEach(SimNode::resume);
         nodes.values().forEach(SimNode::restart);
         // A command to pause may still be on its way, and must not arrive last.
@@ -296,10 +291,6 @@ final class ClusterSimulation {
 
     // ---- time and the network -----------------------------------------------------------------------------------
 
-    long now() {
-        return time.nanos();
-    }
-
     /** Runs events until the condition is true, and no further. */
     void runUntil(String what, BooleanSupplier isSo) {
         long limit = now() + TIMEOUT_NANOS;
@@ -307,13 +298,6 @@ final class ClusterSimulation {
             unless(now() < limit, "not within %d s: %s", TIMEOUT_NANOS / (1_000 * Plan.MS), what);
             time.resume();
         }
-    }
-
-    void every(long nanos, Runnable action) {
-        time.after(nanos, () -> {
-            action.run();
-            every(nanos, action);
-        });
     }
 
     /** Runs an action after the delay of a message. */
@@ -347,17 +331,12 @@ final class ClusterSimulation {
     }
 
     boolean areConnected(NodeId a, NodeId b) {
-        return cutOff.contains(a) == cutOff.contains(b);
+        return !links.isCut(a, b);
     }
 
     /** Whether the node reaches {@code _meta}, which is always on the majority's side of the network. */
     boolean reachesMeta(SimNode node) {
-        return !cutOff.contains(node.id);
-    }
-
-    void cutOff(Collection<NodeId> some) {
-        cutOff.clear();
-        cutOff.addAll(some);
+        return !links.isCutOff(node.id);
     }
 
     private void detectFailures() {
@@ -427,7 +406,7 @@ final class ClusterSimulation {
                 .filter(node -> node.isRunning() && reachesMeta(node))
                 .toList();
         if (!able.isEmpty()) {
-            orchestrateFrom(able.get(random.nextInt(able.size())));
+            orchestrateFrom(pick(able));
         }
     }
 
@@ -504,8 +483,7 @@ final class ClusterSimulation {
         if (!troubled) {
             return;
         }
-        List<PartitionInfo> partitions = topology.partitionsOf("t");
-        PartitionInfo one = partitions.get(random.nextInt(partitions.size()));
+        PartitionInfo one = pick(topology.partitionsOf("t"));
         byte[] batch = operations.add(Operation.set("k" + random.nextInt(3), "v" + now()), 0);
         for (SimNode node : nodes.values()) {
             SimMember member = node.members().get(one.id());
@@ -523,11 +501,5 @@ final class ClusterSimulation {
     /** How many moves were begun in all. */
     long moves() {
         return movesDone;
-    }
-
-    void trace(String format, Object... values) {
-        if (trace != null) {
-            trace.add(time.nanos(), format, values);
-        }
     }
 }

@@ -36,25 +36,20 @@ final class ClusterTrouble {
     }
 
     void begin() {
-        world.time.after(TICK_NANOS, () -> {
-            if (world.troubled()) {
-                tick();
-                begin();
-            }
-        });
+        world.repeat(() -> TICK_NANOS, world::troubled, this::tick);
     }
 
     private void tick() {
         switch (world.random.nextInt(30)) {
-            case 0, 1 -> crash(any(world.nodes().stream().toList()));
+            case 0, 1 -> crash(world.pick(world.nodes().stream().toList()));
             case 2 ->
                 crash(
                         world.orchestrator() == null
-                                ? any(List.copyOf(world.nodes()))
+                                ? world.pick(List.copyOf(world.nodes()))
                                 : world.orchestrator().host());
-            case 3 -> pause(any(List.copyOf(world.nodes())));
+            case 3 -> pause(world.pick(List.copyOf(world.nodes())));
             case 4 -> cutOff();
-            case 5 -> kill(any(List.copyOf(world.nodes())));
+            case 5 -> kill(world.pick(List.copyOf(world.nodes())));
             case 6 -> join();
             case 7, 8 -> world.nextOrchestrator(world.random.nextBoolean());
             case 9, 10, 11, 12, 13, 14, 15 -> submit();
@@ -68,12 +63,12 @@ final class ClusterTrouble {
 
     private void crash(SimNode victim) {
         victim.crash();
-        world.time.after(world.random.nextLong(5_000 * Plan.MS), victim::restart);
+        world.within(5_000, victim::restart);
     }
 
     private void pause(SimNode victim) {
         victim.pause();
-        world.time.after(world.random.nextLong(3_000 * Plan.MS), victim::resume);
+        world.within(3_000, victim::resume);
     }
 
     private void cutOff() {
@@ -83,8 +78,8 @@ final class ClusterTrouble {
                 .filter(any -> world.random.nextInt(3) == 0)
                 .limit(few)
                 .collect(Collectors.toSet());
-        world.cutOff(some);
-        world.time.after(world.random.nextLong(4_000 * Plan.MS), () -> world.cutOff(Set.of()));
+        world.links.cutOff(some);
+        world.within(4_000, () -> world.links.cutOff(Set.of()));
     }
 
     /** Nodes learn late that the moves are cancelled, and still accept delayed commands for them. */
@@ -107,7 +102,7 @@ final class ClusterTrouble {
 
     /** Kills a node, which then tries to register with a new data directory until it succeeds. */
     void loseDisk() {
-        SimNode victim = any(List.copyOf(world.nodes()));
+        SimNode victim = world.pick(List.copyOf(world.nodes()));
         NodeInfo known = world.topology().node(victim.id).orElse(null);
         if (known != null && victim.life() != SimNode.Life.DEAD) {
             kill(victim);
@@ -186,7 +181,7 @@ final class ClusterTrouble {
     // ---- admin commands -----------------------------------------------------------------------------------------
 
     private void submit() {
-        SimNode node = any(List.copyOf(world.nodes()));
+        SimNode node = world.pick(List.copyOf(world.nodes()));
         Set<NodeId> up = world.nodes().stream()
                 .filter(SimNode::isRunning)
                 .map(one -> one.id)
@@ -240,11 +235,11 @@ final class ClusterTrouble {
     }
 
     private void migrate(Set<NodeId> up) {
-        PartitionInfo partition = any(world.topology().partitionsOf("t"));
-        SimNode to = any(List.copyOf(world.nodes()));
-        NodeId from = any(partition.replicas()).node();
-        world.submit(
-                new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), any(partition.voters())))));
+        PartitionInfo partition = world.pick(world.topology().partitionsOf("t"));
+        SimNode to = world.pick(List.copyOf(world.nodes()));
+        NodeId from = world.pick(partition.replicas()).node();
+        world.submit(new TopologyCommand.PreferPrimaries(
+                List.of(new Preference(partition.id(), world.pick(partition.voters())))));
         int number = partition.id().partition();
         int what = world.random.nextInt(8);
         var move = AdminRequests.moveReplica(
@@ -260,7 +255,7 @@ final class ClusterTrouble {
     private void cancel(Set<NodeId> up) {
         List<Move> moves = world.topology().moves().inProgress();
         if (!moves.isEmpty()) {
-            world.submit(new ByAdmin(AdminRequests.cancelMove(any(moves).id()), up));
+            world.submit(new ByAdmin(AdminRequests.cancelMove(world.pick(moves).id()), up));
         }
     }
 
@@ -269,9 +264,5 @@ final class ClusterTrouble {
         if (isDead) {
             world.submit(new ByAdmin(AdminRequests.removeNode(node.id, true), up));
         }
-    }
-
-    private <T> T any(List<T> some) {
-        return some.get(world.random.nextInt(some.size()));
     }
 }

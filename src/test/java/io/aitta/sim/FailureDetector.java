@@ -13,13 +13,12 @@ final class FailureDetector {
     }
 
     void begin() {
-        world.time.after(TICK_NANOS, () -> {
+        world.every(TICK_NANOS, () -> {
             for (var observer : world.everybody()) {
                 if (observer.life() == SimReplica.Life.RUNNING) {
                     world.everyNode().forEach(peer -> observe(observer, peer));
                 }
             }
-            begin();
         });
     }
 

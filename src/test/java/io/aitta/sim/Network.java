@@ -3,20 +3,13 @@ package io.aitta.sim;
 import io.aitta.common.NodeId;
 import io.aitta.raft.Input;
 import io.aitta.raft.PeerMessage;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 
 /**
  * The network between the nodes. It loses, duplicates, delays and reorders messages. Links are cut in one or both
  * directions.
  */
 final class Network {
-    private record Link(NodeId from, NodeId to) {}
-
     private final Simulation world;
-    /** Cut links, each with the time at which the cut ends. */
-    private final Map<Link, Long> cuts = new HashMap<>();
 
     private boolean faultless;
     private long sent;
@@ -60,11 +53,11 @@ final class Network {
     }
 
     private boolean happens(double chance) {
-        return !faultless && !world.isCalm() && chance > 0 && world.random.nextDouble() < chance;
+        return !faultless && !world.isCalm() && chance > 0 && world.chance(chance);
     }
 
     boolean isCut(NodeId from, NodeId to) {
-        return !cuts.isEmpty() && !world.isCalm() && cuts.getOrDefault(new Link(from, to), 0L) > world.time.nanos();
+        return world.links.hasTimedCuts() && !world.isCalm() && world.links.isCut(from, to);
     }
 
     /** Whether both can hear each other. */
@@ -72,22 +65,9 @@ final class Network {
         return !isCut(a, b) && !isCut(b, a);
     }
 
-    void cut(NodeId from, NodeId to, long nanos) {
-        cuts.merge(new Link(from, to), world.time.nanos() + nanos, Math::max);
-    }
-
-    void split(List<NodeId> side, List<NodeId> otherSide, long nanos) {
-        for (var a : side) {
-            for (var b : otherSide) {
-                cut(a, b, nanos);
-                cut(b, a, nanos);
-            }
-        }
-    }
-
     /** From now on no message is lost, duplicated or late. */
     void becomeFaultless() {
-        cuts.clear();
+        world.links.heal();
         faultless = true;
     }
 

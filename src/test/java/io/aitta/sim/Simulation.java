@@ -23,7 +23,7 @@ import java.util.SplittableRandom;
  * Simulates the replicas of one group, clients and a network in virtual time. The seed determines everything. First
  * there are random faults. Then the faults end, and the group must recover and become silent.
  */
-final class Simulation {
+final class Simulation extends World<SplittableRandom> {
     /** Without faults, a group gets a primary, does a write and agrees within this time. */
     private static final long RECOVERY_NANOS = 20_000 * Plan.MS;
     /** A group without requests sends no messages after this time. */
@@ -31,8 +31,7 @@ final class Simulation {
 
     private static final int MAX_REPLICAS = 16;
 
-    final VirtualTime time = new VirtualTime();
-    final SplittableRandom random;
+    final Links<NodeId> links = new Links<>(time);
     final Plan plan;
     final PlantedBug bug;
     final Network network;
@@ -40,7 +39,6 @@ final class Simulation {
     final Operations operations = new Operations();
     final History history = new History(time::nanos);
 
-    private final Trace trace;
     private final Trouble trouble;
     private final Map<NodeId, SimReplica> replicas = new LinkedHashMap<>();
     private final Membership initialVoters;
@@ -66,10 +64,9 @@ final class Simulation {
     private boolean isHistoryJudged;
 
     private Simulation(long seed, PlantedBug bug, Trace trace) {
-        this.random = new SplittableRandom(seed);
+        super(new SplittableRandom(seed), trace);
         this.plan = new Plan(random);
         this.bug = bug;
-        this.trace = trace;
         this.network = new Network(this);
         this.safety = new Safety(this::membershipCommitted);
         this.trouble = new Trouble(this);
@@ -89,7 +86,7 @@ final class Simulation {
 
     private void run() {
         trace("%s", plan);
-        everybody().forEach(replica -> time.after(random.nextLong(20 * Plan.MS), () -> start(replica)));
+        everybody().forEach(replica -> within(20, () -> start(replica)));
         new FailureDetector(this).begin();
         trouble.begin();
         for (int i = 0; i < plan.clients; i++) {
@@ -225,7 +222,7 @@ final class Simulation {
         var present = everybody();
         var claimants = present.stream().filter(SimReplica::isPrimary).toList();
         var pool = claimants.isEmpty() || random.nextInt(5) == 0 ? present : claimants;
-        return pool.get(random.nextInt(pool.size()));
+        return pick(pool);
     }
 
     private SimReplica addReplica() {
@@ -245,7 +242,7 @@ final class Simulation {
         if (spares.isEmpty() && replicas.size() >= MAX_REPLICAS) {
             return Optional.empty();
         }
-        var spare = spares.isEmpty() ? addReplica() : spares.get(random.nextInt(spares.size()));
+        var spare = spares.isEmpty() ? addReplica() : pick(spares);
         start(spare);
         wanted.add(spare.id);
         return Optional.of(spare);
@@ -260,7 +257,7 @@ final class Simulation {
                 && (!wiped.contains(replica.id) || bug == PlantedBug.FOUND_AGAIN_WITHOUT_DATA);
         if (bootstraps) {
             int life = replica.incarnation();
-            time.after(random.nextLong(20 * Plan.MS), () -> {
+            within(20, () -> {
                 if (replica.incarnation() == life) {
                     replica.tell(new Input.Bootstrap(initialVoters));
                 }
@@ -292,14 +289,14 @@ final class Simulation {
     }
 
     void restartSoon(SimReplica replica) {
-        time.after(random.nextLong(30 * Plan.MS), () -> start(replica));
+        within(30, () -> start(replica));
     }
 
     void restartLater(SimReplica replica) {
         if (random.nextInt(3) > 0) {
             restartSoon(replica);
         } else {
-            time.after(random.nextLong(1000 * Plan.MS), () -> start(replica));
+            within(1000, () -> start(replica));
         }
     }
 
@@ -313,7 +310,7 @@ final class Simulation {
         for (var node : lastCommitted.all()) {
             if (!membership.contains(node)) {
                 wanted.remove(node);
-                time.after(random.nextLong(500 * Plan.MS), () -> retire(replica(node)));
+                within(500, () -> retire(replica(node)));
             }
         }
         lastCommitted = membership;
@@ -388,7 +385,7 @@ final class Simulation {
             everybody().stream()
                     .filter(other -> other != victim && other.suspected.add(victim.id))
                     .forEach(other -> other.tell(new Input.PeerUnreachable(victim.id)));
-            time.after(random.nextLong(30 * Plan.MS), () -> {
+            within(30, () -> {
                 start(victim);
                 everybody().stream().filter(other -> other != victim).forEach(other -> {
                     other.suspected.remove(victim.id);
@@ -413,11 +410,5 @@ final class Simulation {
     /** False if the clients' history was too complex for the linearizability check to finish. */
     boolean isHistoryJudged() {
         return isHistoryJudged;
-    }
-
-    void trace(String format, Object... values) {
-        if (trace != null) {
-            trace.add(time.nanos(), format, values);
-        }
     }
 }

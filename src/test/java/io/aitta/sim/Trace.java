@@ -1,10 +1,11 @@
 package io.aitta.sim;
 
 import java.util.ArrayDeque;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The last events of a simulation, one per line. */
-final class Trace {
+final class Trace implements Consumer<String> {
     private static final int LINES = 200;
 
     private final ArrayDeque<String> lines = new ArrayDeque<>();
@@ -24,8 +25,9 @@ final class Trace {
         }
     }
 
-    void add(long nanos, String format, Object... values) {
-        lines.add(String.format("%10.3f ms  ", nanos / 1e6) + String.format(format, values));
+    @Override
+    public void accept(String line) {
+        lines.add(line);
         if (lines.size() > LINES) {
             lines.poll();
         }

@@ -1,6 +1,5 @@
 package io.aitta.sim;
 
-import io.aitta.common.NodeId;
 import io.aitta.raft.Input;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -24,12 +23,9 @@ final class Trouble {
     }
 
     void begin() {
-        world.time.after(TICK_NANOS, () -> {
-            if (!world.isOver()) {
-                if (world.troubled()) {
-                    tick();
-                }
-                begin();
+        world.repeat(() -> TICK_NANOS, () -> !world.isOver(), () -> {
+            if (world.troubled()) {
+                tick();
             }
         });
     }
@@ -173,7 +169,7 @@ final class Trouble {
         Collections.shuffle(nodes, new Random(world.random.nextLong()));
         if (world.random.nextInt(3) == 0) {
             for (int i = world.random.nextInt(1, 4); i > 0; i--) {
-                world.network.cut(one(nodes), one(nodes), awhile());
+                world.links.cut(world.pick(nodes), world.pick(nodes), awhile());
             }
         } else {
             world.primary().filter(primary -> world.random.nextBoolean()).ifPresent(primary -> {
@@ -181,7 +177,7 @@ final class Trouble {
                 nodes.add(0, primary.id);
             });
             int at = world.random.nextInt(nodes.size() / 2 + 1);
-            world.network.split(nodes.subList(0, at), nodes.subList(at, nodes.size()), awhile());
+            world.links.split(nodes.subList(0, at), nodes.subList(at, nodes.size()), awhile());
         }
     }
 
@@ -198,11 +194,11 @@ final class Trouble {
         int dice = world.random.nextInt(3);
         Optional<Input.Change> change;
         if (dice == 0 && !membership.learners().isEmpty()) {
-            change = Optional.of(new Input.Change.Promote(one(membership.learners())));
+            change = Optional.of(new Input.Change.Promote(world.pick(membership.learners())));
         } else if (dice == 1 && membership.all().size() < 6) {
             change = world.spare().map(spare -> new Input.Change.AddLearner(spare.id));
         } else {
-            change = Optional.of(new Input.Change.Remove(one(membership.all())));
+            change = Optional.of(new Input.Change.Remove(world.pick(membership.all())));
         }
         change.map(Input.ChangeMembership::new).ifPresent(primary::tell);
     }
@@ -289,7 +285,7 @@ final class Trouble {
             }
             case 2, 3 -> {
                 // One replica has not heard from the primary for long, so its promise not to vote for others has ended.
-                world.network.cut(primary.id, any().id, 6 * lease);
+                world.links.cut(primary.id, any().id, 6 * lease);
                 world.time.after(lease + lease / 4, () -> isolateOnceLeased(primary, world.time.nanos() + 3 * lease));
             }
             default -> {
@@ -317,15 +313,15 @@ final class Trouble {
         boolean isMuteToo = world.random.nextBoolean();
         world.trace("%s is isolated for %s ms", victim.id, nanos / Plan.MS);
         for (var other : world.everybody()) {
-            world.network.cut(other.id, victim.id, nanos);
+            world.links.cut(other.id, victim.id, nanos);
             if (isMuteToo) {
-                world.network.cut(victim.id, other.id, nanos);
+                world.links.cut(victim.id, other.id, nanos);
             }
         }
     }
 
     private void soon(Runnable action) {
-        world.time.after(world.random.nextLong(4 * Plan.MS), () -> {
+        world.within(4, () -> {
             if (world.troubled()) {
                 action.run();
             }
@@ -333,7 +329,7 @@ final class Trouble {
     }
 
     private boolean happens(double chance) {
-        return chance > 0 && world.random.nextDouble() < chance;
+        return chance > 0 && world.chance(chance);
     }
 
     /** Often the primary, since it matters most. */
@@ -342,10 +338,6 @@ final class Trouble {
     }
 
     private SimReplica any() {
-        return world.everybody().get(world.random.nextInt(world.everybody().size()));
-    }
-
-    private NodeId one(List<NodeId> nodes) {
-        return nodes.get(world.random.nextInt(nodes.size()));
+        return world.pick(world.everybody());
     }
 }

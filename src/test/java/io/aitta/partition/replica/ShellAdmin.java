@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.PartitionInfo;
@@ -10,7 +12,6 @@ import java.util.OptionalLong;
 
 /** The administrator of a {@link ShellWorld}, who requests splits and moves at random times until the quiet phase. */
 record ShellAdmin(ShellWorld world) {
-    private static final long MILLI = 1_000_000;
     private static final int MAX_SPLITS = 6;
 
     void splitWithin(long nanos) {
@@ -41,10 +42,10 @@ record ShellAdmin(ShellWorld world) {
         if (dice == 0) {
             orchestrator.startReconciler();
         } else if (dice == 1 && !moves.isEmpty()) {
-            orchestrator.request(AdminRequests.cancelMove(world.any(moves).id()));
+            orchestrator.request(AdminRequests.cancelMove(world.pick(moves).id()));
         } else if (orchestrator.partitions().size() > 1) {
             // Earlier moves would keep the table from splitting, and so from having transactions across partitions.
-            move(world.any(orchestrator.groups()));
+            move(world.pick(orchestrator.groups()));
         }
     }
 
@@ -59,8 +60,8 @@ record ShellAdmin(ShellWorld world) {
         boolean onlyRemoves =
                 dice == 0 || group.replicas().size() == world.ids().size();
         if (onlyRemoves || !targets.isEmpty()) {
-            var from = Optional.of(world.any(group.voters())).filter(node -> onlyRemoves || dice > 1);
-            var to = onlyRemoves ? Optional.<NodeId>empty() : Optional.of(world.any(targets).id);
+            var from = Optional.of(world.pick(group.voters())).filter(node -> onlyRemoves || dice > 1);
+            var to = onlyRemoves ? Optional.<NodeId>empty() : Optional.of(world.pick(targets).id);
             world.orchestrator.request(AdminRequests.moveReplica(
                     ShellOrchestrator.TABLE, group.id().partition(), from, to, false, OptionalLong.empty()));
         }

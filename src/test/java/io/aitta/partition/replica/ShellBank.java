@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
@@ -37,7 +39,6 @@ import java.util.stream.IntStream;
  * rows the coordinator must fetch.
  */
 final class ShellBank {
-    private static final long MILLI = 1_000_000;
     private static final long DEADLINE = 1_500 * MILLI;
     private static final int ACCOUNTS = 12;
     private static final List<String> LISTS = List.of("{k0}-list", "{k1}-list");

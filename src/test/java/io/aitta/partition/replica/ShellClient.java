@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -37,7 +39,6 @@ import java.util.stream.Stream;
  * the maximum size. The responses are recorded in the world's history.
  */
 final class ShellClient {
-    private static final long MILLI = 1_000_000;
     private static final long DEADLINE = TimeUnit.SECONDS.toNanos(1);
     /** The maximum size of a value: a whole batch except for the key and the operation. */
     private static final int MAX_BYTES = 800_000 - 100;

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.ShellLoadModel.HOT_KEYS;
+import static io.aitta.sim.World.MILLI;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.common.collect.Iterables;
@@ -37,7 +38,6 @@ import java.util.stream.Stream;
 
 /** A client that uses whichever generation its node takes for the table, and shows all responses to the {@link ShellLoadModel}. */
 final class ShellLoadClient {
-    private static final long MILLI = 1_000_000;
     private static final long DEADLINE = 300 * MILLI;
 
     /** The last writes to this key are also in {@link #LIST}. */
@@ -111,7 +111,7 @@ final class ShellLoadClient {
             case 0 -> audit();
             case 1 -> readAcross();
             case 2 -> read(ReadLevel.STRONG);
-            case 3, 4 -> read(world.any(List.of(ReadLevel.EVENTUAL, new ReadLevel.Session(0))));
+            case 3, 4 -> read(world.pick(List.of(ReadLevel.EVENTUAL, new ReadLevel.Session(0))));
             // An empty table gets its first key at the worst time for a load that needs it empty.
             default -> !loads.staysEmpty() || loads.isSwitching() || world.isQuiet() ? write() : read(ReadLevel.STRONG);
         };
@@ -124,7 +124,7 @@ final class ShellLoadClient {
     // ---- reads --------------------------------------------------------------------------------------------------
 
     private CompletionStage<?> read(ReadLevel level) {
-        String key = world.any(world.random.nextBoolean() ? HOT_KEYS : ShellLoadModel.KEYS);
+        String key = world.pick(world.random.nextBoolean() ? HOT_KEYS : ShellLoadModel.KEYS);
         var partition = node.ownerOf(key);
         var before = model.now();
         if (partition.tableEpoch() < before.generation()) {
@@ -212,7 +212,7 @@ final class ShellLoadClient {
     // ---- writes -------------------------------------------------------------------------------------------------
 
     private CompletionStage<?> write() {
-        var keys = Stream.generate(() -> world.any(HOT_KEYS))
+        var keys = Stream.generate(() -> world.pick(HOT_KEYS))
                 .limit(1 + world.random.nextInt(2))
                 .distinct()
                 .toList();

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.proto.v1.LoadMode;
@@ -15,7 +16,6 @@ import java.util.List;
  * to the table again. A restore must then succeed. A merge must fail unless it has switched, or the model misses these writes.
  */
 final class ShellLoadCrashes {
-    private static final long MILLI = 1_000_000;
     private static final long DOWNTIME = 100 * MILLI;
 
     /** In the order of an import. A merge seals the writes before its first run. */

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.FaultyStore.replace;
 import static io.aitta.partition.replica.ShellOrchestrator.TABLE;
+import static io.aitta.sim.World.MILLI;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -33,7 +34,6 @@ import java.util.function.Supplier;
  * rules of the topology.
  */
 record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, ShellProcess process) {
-    private static final long MILLI = 1_000_000;
     static final long DEADLINE = 1_000 * MILLI;
     private static final TableLoads.Sizes SIZES = new TableLoads.Sizes(150, 3);
 

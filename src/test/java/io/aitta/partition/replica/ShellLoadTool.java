@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.ShellOrchestrator.TABLE;
+import static io.aitta.sim.World.MILLI;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.common.base.Throwables;
@@ -41,7 +42,6 @@ import java.util.function.Function;
  * time. Each request goes to any node, and the command may be killed after any of them.
  */
 final class ShellLoadTool {
-    private static final long MILLI = 1_000_000;
 
     /** The rejections that may end a command. Any other one must be retryable, or a passing fault would end a load of hours. */
     private static final Set<ErrorReason> FINAL =
@@ -272,7 +272,7 @@ final class ShellLoadTool {
             world.time.after(50 * MILLI, () -> attempt(request, result));
             return;
         }
-        var node = world.any(List.copyOf(world.nodes()));
+        var node = world.pick(List.copyOf(world.nodes()));
         var response = new CompletableFuture<T>();
         world.time.after(
                 node.isUp() ? ShellLoadService.DEADLINE : 0,

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.FaultyStore.replace;
 import static io.aitta.partition.replica.ShellOrchestrator.TABLE;
+import static io.aitta.sim.World.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.base.Throwables;
@@ -44,7 +45,6 @@ import java.util.function.BiConsumer;
  * loads must succeed, and nothing of the dead generations may remain.
  */
 final class ShellLoads {
-    private static final long MILLI = 1_000_000;
     private static final long TROUBLE = 8_000 * MILLI;
     private static final long LIMIT = 20_000 * MILLI;
     private static final long HEARTBEAT_INTERVAL = 40 * MILLI;
@@ -366,7 +366,7 @@ final class ShellLoads {
         if (planted == LoadBug.NONE && happens(faultOdds)) {
             world.time.after(world.random.nextLong(5 * MILLI), () -> {
                 if (!world.isQuiet()) {
-                    disturb(world.random.nextBoolean() ? node : world.any(List.copyOf(world.nodes())));
+                    disturb(world.random.nextBoolean() ? node : world.pick(List.copyOf(world.nodes())));
                 }
             });
         }
@@ -382,7 +382,7 @@ final class ShellLoads {
             case 5 ->
                 load().flatMap(load -> victim.process()
                                 .map(process -> process.replicas.get(
-                                        world.any(load.partitions()).id())))
+                                        world.pick(load.partitions()).id())))
                         .ifPresent(replica -> replica.decide(new Input.TransferPrimary(Optional.empty())));
             case 6 -> {
                 trouble.strike(ShellTrouble.Kind.KILL, victim);

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import com.google.common.collect.HashBasedTable;
 import com.google.common.collect.Table;
 import io.aitta.common.NodeId;
@@ -29,7 +31,6 @@ import java.util.function.Consumer;
  * draws its conclusions from the heartbeats that the links let through.
  */
 final class ShellNetwork {
-    private static final long MILLI = 1_000_000;
     private static final long HEARTBEAT = 20 * MILLI;
     private static final long DETECTION = 250 * MILLI;
 
@@ -38,23 +39,16 @@ final class ShellNetwork {
         REPLICATION
     }
 
-    /** One direction between two nodes. Messages arrive in their order, if at all. */
+    /** What one direction between two nodes has in addition to its state in {@link ShellWorld#links}. */
     private final class Link {
         /** A node broadcasts in the order of an immutable set, which differs between JVMs. So links share no random numbers. */
         final Random random = new Random(world.random.nextLong());
-
-        long cutUntilNanos;
-        long lastArrivalNanos;
 
         /** For how long the receiver has run without a heartbeat. */
         long silentNanos = DETECTION;
 
         /** The ports of the receiver that a firewall has closed to the sender. Also in the quiet phase. */
         final Set<Port> closed = EnumSet.noneOf(Port.class);
-
-        boolean isCut() {
-            return closed.contains(Port.REPLICATION) || !world.isQuiet() && cutUntilNanos > world.time.nanos();
-        }
     }
 
     private final ShellWorld world;
@@ -69,16 +63,12 @@ final class ShellNetwork {
         world.time.after(0, this::exchangeHeartbeats);
     }
 
-    void cut(NodeId from, NodeId to, long nanos) {
-        var link = links.get(from, to);
-        link.cutUntilNanos = Math.max(link.cutUntilNanos, world.time.nanos() + nanos);
+    void isolate(NodeId victim, long nanos) {
+        world.links.split(Set.of(victim), world.ids(), nanos);
     }
 
-    void isolate(NodeId victim, long nanos) {
-        for (var other : world.ids()) {
-            cut(victim, other, nanos);
-            cut(other, victim, nanos);
-        }
+    private boolean isCut(NodeId from, NodeId to) {
+        return links.get(from, to).closed.contains(Port.REPLICATION) || !world.isQuiet() && world.links.isCut(from, to);
     }
 
     /** Closes a port of {@code to} for the connections of {@code from}, until {@link #openPorts}. */
@@ -188,10 +178,8 @@ final class ShellNetwork {
             }
             var link = links.get(self, to);
             int jitter = link.random.nextInt(world.isQuiet() || link.random.nextInt(50) > 0 ? 500_000 : 60_000_000);
-            long now = world.time.nanos();
-            link.lastArrivalNanos = Math.max(link.lastArrivalNanos, now + world.distanceNanos + 50_000 + jitter);
-            world.time.after(link.lastArrivalNanos - now, () -> {
-                if (!link.isCut()) {
+            world.links.sendInOrder(self, to, world.distanceNanos + 50_000 + jitter, () -> {
+                if (!isCut(self, to)) {
                     world.node(to).process().ifPresent(process -> arrive.accept(process.network));
                 }
             });
@@ -205,7 +193,7 @@ final class ShellNetwork {
             var link = links.get(other.id, self);
             if (other.id.equals(self)) {
                 health.tick();
-            } else if (other.isUp() && !link.isCut()) {
+            } else if (other.isUp() && !isCut(other.id, self)) {
                 var sender = other.process().orElseThrow().health;
                 link.silentNanos = 0;
                 health.heard(other.id, sender.process(), sender.heartbeatFor(self));

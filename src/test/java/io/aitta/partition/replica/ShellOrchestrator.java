@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -35,7 +37,6 @@ import java.util.function.Predicate;
 final class ShellOrchestrator {
     static final String TABLE = "p";
 
-    private static final long MILLI = 1_000_000;
     private static final long TICK = 20 * MILLI;
     private static final long NEVER = TimeUnit.DAYS.toNanos(1);
 
@@ -80,7 +81,7 @@ final class ShellOrchestrator {
     }
 
     PartitionId anyPartition() {
-        return world.any(partitions()).id();
+        return world.pick(partitions()).id();
     }
 
     /** Often the coordinator, since every transaction needs it. */

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.client.Endpoint;
@@ -46,7 +48,6 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 final class ShellProcess {
     private static final Config CONFIG = ConfigFactory.load();
 
-    private static final long MILLI = 1_000_000;
     /**
      * A write buffer that never fills up. So the store's own threads never flush it. Only {@link Checkpointer} does, in virtual
      * time.

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
@@ -26,7 +28,6 @@ import java.util.stream.Stream;
  * which a split may put into another partition.
  */
 final class ShellQueue {
-    private static final long MILLI = 1_000_000;
     private static final long DEADLINE = 1_000 * MILLI;
 
     private final ShellNode producer;

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import com.google.protobuf.ByteString;
 import io.aitta.api.KeySlots;
 import io.aitta.history.Operation;
@@ -30,7 +32,6 @@ import java.util.function.Function;
  * bank's accounts without declaring them.
  */
 final class ShellScripts {
-    private static final long MILLI = 1_000_000;
     private static final long DEADLINE = 1_500 * MILLI;
     private static final int PAIRS = 4;
 

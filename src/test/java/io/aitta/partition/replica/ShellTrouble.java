@@ -1,10 +1,11 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import java.util.List;
 
 /** Causes failures of the nodes, disks and links of a {@link ShellWorld}, until the quiet phase begins. */
 final class ShellTrouble {
-    private static final long MILLI = 1_000_000;
 
     enum Kind {
         KILL,
@@ -43,14 +44,14 @@ final class ShellTrouble {
     }
 
     void begin() {
-        long delayNanos = world.random.nextLong(2 * intervalNanos);
-        world.time.after(delayNanos - ShellWorld.BURST / 2, world::burst);
-        world.time.after(delayNanos, () -> {
-            if (!world.isQuiet()) {
-                strike(victim());
-                begin();
-            }
-        });
+        world.repeat(this::nextPause, () -> !world.isQuiet(), () -> strike(victim()));
+    }
+
+    /** Draws the time until the next fault, and makes the clients busy around that fault. */
+    private long nextPause() {
+        long nanos = world.random.nextLong(2 * intervalNanos);
+        world.time.after(nanos - ShellWorld.BURST / 2, world::burst);
+        return nanos;
     }
 
     /** Must not be called by a task of a process. */
@@ -66,13 +67,9 @@ final class ShellTrouble {
         }
     }
 
-    private ShellNode any() {
-        return nodes.get(world.random.nextInt(nodes.size()));
-    }
-
     /** Often the primary, since it matters most. */
     private ShellNode victim() {
-        var any = any();
+        var any = world.pick(nodes);
         return world.random.nextBoolean() ? world.primary().orElse(any) : any;
     }
 
@@ -98,12 +95,8 @@ final class ShellTrouble {
             }
             case SUSPENSION -> process.suspend(nanos);
             case ISOLATION -> world.network.isolate(victim.id, nanos);
-            case DEAFNESS -> nodes.forEach(other -> world.network.cut(other.id, victim.id, nanos));
-            case BROKEN_LINK -> {
-                var other = any();
-                world.network.cut(victim.id, other.id, nanos);
-                world.network.cut(other.id, victim.id, nanos);
-            }
+            case DEAFNESS -> nodes.forEach(other -> world.links.cut(other.id, victim.id, nanos));
+            case BROKEN_LINK -> world.links.split(List.of(victim.id), List.of(world.pick(nodes).id), nanos);
             case HANGING_DISK -> victim.disk().hang(nanos);
             case FAILING_DISK -> victim.disk().fail(nanos);
             case TRANSFER -> process.transfer();

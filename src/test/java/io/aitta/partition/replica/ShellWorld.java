@@ -7,7 +7,8 @@ import io.aitta.history.Linearizability;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.requests.Placements;
-import io.aitta.sim.VirtualTime;
+import io.aitta.sim.Links;
+import io.aitta.sim.World;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.topology.PartitionInfo;
@@ -39,9 +40,7 @@ import java.util.stream.Collectors;
  * <p>Each {@link ShellProcess} runs the production wiring. The models around it are {@link ShellNetwork}, {@link ShellEntities},
  * the journal's disk, and the surroundings of the reconciler in {@link ShellOrchestrator}.
  */
-final class ShellWorld implements AutoCloseable {
-
-    private static final long MILLI = 1_000_000;
+final class ShellWorld extends World<Random> implements AutoCloseable {
     private static final long TROUBLE = TimeUnit.SECONDS.toNanos(8);
     /** After this time without faults, each request must succeed. */
     private static final long RECOVERY = TimeUnit.SECONDS.toNanos(5);
@@ -57,8 +56,7 @@ final class ShellWorld implements AutoCloseable {
 
     final ShellBug planted;
     final Path directory;
-    final Random random;
-    final VirtualTime time = new VirtualTime();
+    final Links<NodeId> links = new Links<>(time);
 
     /** Whether some values have up to the maximum size. They make a world much slower, so most worlds have none. */
     final boolean hasLargeValues;
@@ -73,7 +71,6 @@ final class ShellWorld implements AutoCloseable {
     private final List<ShellBank> banks = new ArrayList<>();
     private final List<ShellScripts> scripts = new ArrayList<>();
 
-    private final Consumer<String> trace;
     private final Set<String> versions = new HashSet<>();
 
     /** The highest acknowledged version of each key. */
@@ -110,16 +107,14 @@ final class ShellWorld implements AutoCloseable {
     UnaryOperator<Store> aroundStore = UnaryOperator.identity();
     Function<ShellNode, Placements> placements = ShellNode::placements;
 
-    private AssertionError failure;
     private boolean isQuiet;
     private long burstUntilNanos;
     private long tasks;
 
     ShellWorld(long seed, ShellBug planted, Path directory, Consumer<String> trace) {
+        super(new Random(seed), trace);
         this.planted = planted;
         this.directory = directory;
-        this.random = new Random(seed);
-        this.trace = trace;
         for (int i = 1; i <= 3; i++) {
             var id = new NodeId("n" + i);
             nodes.put(id, new ShellNode(id, this));
@@ -259,10 +254,6 @@ final class ShellWorld implements AutoCloseable {
         return time.nanos() >= burstUntilNanos && random.nextInt(isQuiet ? 100 : 20) > 0;
     }
 
-    <T> T any(List<T> choices) {
-        return choices.get(random.nextInt(choices.size()));
-    }
-
     void until(long endNanos) {
         var ready = new ArrayList<ShellProcess>();
         while (time.nanos() < endNanos) {
@@ -274,15 +265,13 @@ final class ShellWorld implements AutoCloseable {
                 time.resume();
             } else {
                 time.pass(starvationNanos + 1 + random.nextInt(20_000));
-                var process = any(ready);
+                var process = pick(ready);
                 if (process.virtual.isReady()) {
                     process.virtual.work();
                     tasks++;
                 }
             }
-            if (failure != null) {
-                throw failure;
-            }
+            throwIfFailed();
         }
     }
 
@@ -313,18 +302,6 @@ final class ShellWorld implements AutoCloseable {
 
     Set<NodeId> ids() {
         return nodes.keySet();
-    }
-
-    void trace(String what, Object... arguments) {
-        trace.accept(time.nanos() / MILLI + " ms: " + String.format(what, arguments));
-    }
-
-    /** Ends the simulation with a failure. */
-    AssertionError failed(String why) {
-        if (failure == null) {
-            failure = new AssertionError("after " + time.nanos() / MILLI + " ms: " + why);
-        }
-        return failure;
     }
 
     // ---- what must be true ------------------------------------------------------------------------------------------

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static io.aitta.sim.World.MILLI;
+
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads;
@@ -10,7 +12,6 @@ import java.util.function.Supplier;
 
 /** Sets aside random requests of a {@link ShellWorld}. Their rows are really loaded, while other entries are applied. */
 final class SimulatedColdReads extends ColdReads {
-    private static final long MILLI = 1_000_000;
 
     private final ShellWorld world;
     private final Executor process;

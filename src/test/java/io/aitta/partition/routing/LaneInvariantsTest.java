@@ -1,7 +1,7 @@
 package io.aitta.partition.routing;
 
 import static io.aitta.partition.routing.LaneWorld.FIRST;
-import static io.aitta.partition.routing.LaneWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -1,7 +1,7 @@
 package io.aitta.partition.routing;
 
 import static io.aitta.partition.routing.LaneWorld.FIRST;
-import static io.aitta.partition.routing.LaneWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
@@ -18,7 +18,6 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
-import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.routing.LaneLedger.Call;
 import io.aitta.partition.routing.LaneLedger.Item;
@@ -29,7 +28,6 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.raft.Membership;
 import io.aitta.topology.PartitionInfo;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -44,7 +42,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /** A node of a {@link LaneWorld}: its clients, its real lanes, its view of the topology, and its unreliable network. */
-final class LaneNode implements Placements {
+final class LaneNode implements TablePlacements {
     /** Leaves every blocking command to its first attempt. */
     static final BlockedCommand.Precheck NO_PRECHECK = () -> CompletableFuture.completedFuture(false);
 
@@ -345,40 +343,5 @@ final class LaneNode implements Placements {
     @Override
     public boolean isGone(PartitionId partition) {
         return isGone;
-    }
-
-    @Override
-    public Set<PartitionId> heldBy(NodeId node) {
-        return Set.of();
-    }
-
-    @Override
-    public boolean isHeldBy(NodeId node, PartitionId partition) {
-        return false;
-    }
-
-    @Override
-    public boolean isKnown(NodeId node) {
-        return true;
-    }
-
-    @Override
-    public boolean isElsewhere(NodeId node, PartitionId partition) {
-        return true;
-    }
-
-    @Override
-    public List<NodeId> holdersOf(PartitionId partition) {
-        return List.of();
-    }
-
-    @Override
-    public Optional<NodeId> primaryOf(PartitionId partition) {
-        return Optional.empty();
-    }
-
-    @Override
-    public Optional<Membership> initialVotersOf(PartitionId partition, NodeId node) {
-        return Optional.empty();
     }
 }

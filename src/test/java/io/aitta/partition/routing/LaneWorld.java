@@ -7,7 +7,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.MemoryPartition;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Split;
-import io.aitta.sim.VirtualTime;
+import io.aitta.sim.World;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TestSplits;
 import java.util.ArrayDeque;
@@ -18,15 +18,13 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
  * One table with the real lanes of three nodes and real evaluators, in virtual time and on one thread. Everything between
  * them is a hostile model. The same seed gives the same run. After the trouble comes a quiet phase, in which all must work.
  */
-final class LaneWorld {
-    static final long MILLI = 1_000_000;
+final class LaneWorld extends World<Random> {
     static final PartitionId FIRST = new PartitionId("t", 1, 0);
 
     private static final long TROUBLE_MILLIS = 4_000;
@@ -34,7 +32,6 @@ final class LaneWorld {
     /** Longer than a lost attempt or poll holds up its lane. */
     private static final long RECOVERY_MILLIS = 7_000;
 
-    final Random random;
     final LaneBug planted;
 
     /** Then waiters are often told to try again, and so lose their place. */
@@ -52,7 +49,6 @@ final class LaneWorld {
     /** The least time that a message takes until the quiet phase. Unless it is 0, the lanes send conditional batches. */
     final long distanceNanos;
 
-    final VirtualTime time = new VirtualTime();
     final LaneLedger ledger = new LaneLedger(this);
 
     /** Those that exist, by id. A child is missing until its parent has split. */
@@ -74,18 +70,14 @@ final class LaneWorld {
     private final List<LaneNode> nodes = new ArrayList<>();
     private final List<LaneNode> workerNodes = new ArrayList<>();
     private final Map<Integer, Queue<Split>> dueSplits = new HashMap<>();
-    private final boolean isTraced;
 
     /** Scales the probabilities of all faults. */
     private final double hostility;
 
-    private AssertionError failure;
-
     LaneWorld(long seed, LaneBug planted, boolean isTraced) {
         // The first numbers of neighboring seeds are alike.
-        this.random = new Random(new Random(seed).nextLong());
+        super(new Random(new Random(seed).nextLong()), printedIf(isTraced));
         this.planted = planted;
-        this.isTraced = isTraced;
         this.hostility = pick(List.of(0.2, 1.0, 1.0, 2.5));
         this.hasTinyMailboxes = random.nextInt(4) == 0;
         this.evictsSessions = random.nextInt(3) == 0 || hasTinyMailboxes;
@@ -206,9 +198,7 @@ final class LaneWorld {
 
     private void pass(long millis) {
         time.pass(millis * MILLI);
-        if (failure != null) {
-            throw failure;
-        }
+        throwIfFailed();
     }
 
     /** From then on, everything must succeed. */
@@ -216,34 +206,8 @@ final class LaneWorld {
         return (TROUBLE_MILLIS + RECOVERY_MILLIS) * MILLI;
     }
 
-    long nowMillis() {
-        return 1_700_000_000_000L + time.nanos() / MILLI;
-    }
-
-    void within(long millis, Runnable action) {
-        time.after(random.nextLong(millis * MILLI), action);
-    }
-
     /** Whether a fault happens. */
     boolean happens(double probability) {
-        return !isQuiet && random.nextDouble() < probability * hostility;
-    }
-
-    <T> T pick(List<T> choices) {
-        return choices.get(random.nextInt(choices.size()));
-    }
-
-    /** Does not throw, because the lanes catch what their callers throw. */
-    void check(boolean holds, Supplier<String> otherwise) {
-        if (!holds && failure == null) {
-            failure = new AssertionError("after " + time.nanos() / MILLI + " ms: " + otherwise.get());
-            trace(failure::getMessage);
-        }
-    }
-
-    void trace(Supplier<String> what) {
-        if (isTraced) {
-            System.out.println(time.nanos() / MILLI + " ms: " + what.get());
-        }
+        return !isQuiet && chance(probability * hostility);
     }
 }

@@ -1,7 +1,6 @@
 package io.aitta.partition.routing;
 
 import static io.aitta.partition.routing.LaneWorld.FIRST;
-import static io.aitta.partition.routing.LaneWorld.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.KeyHash;
@@ -19,15 +18,13 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
-import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.raft.Membership;
-import io.aitta.sim.VirtualTime;
+import io.aitta.sim.World;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TestSplits;
 import java.nio.charset.StandardCharsets;
@@ -35,9 +32,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -46,7 +41,7 @@ import java.util.stream.IntStream;
  * messages are lost or late. The coordinator is modeled as a partition that owns all slots: this world checks where and
  * in which order writes arrive, and not how a turn commits them.
  */
-final class RoutingWorld implements Placements {
+final class RoutingWorld extends World<Random> implements TablePlacements {
     enum Bug {
         NONE,
         /** A partition evaluates a connection's next write although it has rejected an earlier one as misrouted. */
@@ -76,9 +71,7 @@ final class RoutingWorld implements Placements {
         }
     }
 
-    private final Random random;
     private final Bug planted;
-    private final VirtualTime time = new VirtualTime();
     private final Lanes lanes;
     private final Map<Integer, MemoryPartition> stores = new HashMap<>();
     private final Map<MemoryPartition, Evaluator> evaluators = new HashMap<>();
@@ -94,7 +87,7 @@ final class RoutingWorld implements Placements {
     int coordinated;
 
     RoutingWorld(long seed, Bug planted) {
-        this.random = new Random(new Random(seed).nextLong());
+        super(new Random(new Random(seed).nextLong()), null);
         this.planted = planted;
         long roundTripNanos = seed % 2 == 0 ? 0 : 20 * MILLI;
         lanes = new Lanes(
@@ -145,11 +138,7 @@ final class RoutingWorld implements Placements {
     }
 
     private List<String> someKeys() {
-        return random.nextInt(3) == 0 ? List.of(anyKey(), anyKey()) : List.of(anyKey());
-    }
-
-    private String anyKey() {
-        return KEYS.get(random.nextInt(KEYS.size()));
+        return random.nextInt(3) == 0 ? List.of(pick(KEYS), pick(KEYS)) : List.of(pick(KEYS));
     }
 
     /** An MSET of the keys, or a script that declares the one key and also reads any other. */
@@ -161,7 +150,7 @@ final class RoutingWorld implements Placements {
         RedisRequest request;
         if (keys.size() == 1 && random.nextInt(4) == 0) {
             var call = Commands.script(
-                    "redis.call('set', KEYS[1], ARGV[1]) return redis.call('exists', '" + anyKey() + "')");
+                    "redis.call('set', KEYS[1], ARGV[1]) return redis.call('exists', '" + pick(KEYS) + "')");
             var arguments = Commands.command("evalsha", call.getScript().getSha(), 1, first, item.id);
             request = Commands.request(
                     arguments.toBuilder().setScript(call.getScript()).build());
@@ -280,14 +269,6 @@ final class RoutingWorld implements Placements {
         }
     }
 
-    private void within(long millis, Runnable action) {
-        time.after(random.nextLong(millis * MILLI), action);
-    }
-
-    private long nowMillis() {
-        return 1_700_000_000_000L + time.nanos() / MILLI;
-    }
-
     // ---- the topology -------------------------------------------------------------------------------------------
 
     @Override
@@ -303,40 +284,5 @@ final class RoutingWorld implements Placements {
     @Override
     public boolean isGone(PartitionId partition) {
         return false;
-    }
-
-    @Override
-    public Set<PartitionId> heldBy(NodeId node) {
-        return Set.of();
-    }
-
-    @Override
-    public boolean isHeldBy(NodeId node, PartitionId partition) {
-        return false;
-    }
-
-    @Override
-    public boolean isKnown(NodeId node) {
-        return true;
-    }
-
-    @Override
-    public boolean isElsewhere(NodeId node, PartitionId partition) {
-        return true;
-    }
-
-    @Override
-    public List<NodeId> holdersOf(PartitionId partition) {
-        return List.of();
-    }
-
-    @Override
-    public Optional<NodeId> primaryOf(PartitionId partition) {
-        return Optional.empty();
-    }
-
-    @Override
-    public Optional<Membership> initialVotersOf(PartitionId partition, NodeId node) {
-        return Optional.empty();
     }
 }

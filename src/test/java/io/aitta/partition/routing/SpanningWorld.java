@@ -15,7 +15,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.sim.VirtualTime;
+import io.aitta.sim.World;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -24,14 +24,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
  * Clients that block on lists in three partitions, in virtual time. Their {@link SpanningWait}s and the partitions'
  * evaluators are real. The lanes are reduced to their order, and the coordinator to an atomic attempt.
  */
-final class SpanningWorld {
+final class SpanningWorld extends World<Random> {
     enum Weather {
         /** One element at a time, for clients that wait for ever. Each element must cause exactly one attempt. */
         CALM,
@@ -63,10 +62,8 @@ final class SpanningWorld {
     private static final ByteString LANE = ByteString.copyFromUtf8("lane");
     private static final List<String> KEYS = List.of("a", "b", "c");
 
-    private final Random random;
     private final Weather weather;
     private final Bug planted;
-    private final VirtualTime time = new VirtualTime();
     private final Map<String, Partition> partitions = new TreeMap<>();
     private final List<Client> clients = new ArrayList<>();
     private final List<String> pushed = new ArrayList<>();
@@ -76,7 +73,7 @@ final class SpanningWorld {
     private int repeatedAttempts;
 
     SpanningWorld(long seed, Weather weather, Bug planted) {
-        this.random = new Random(seed);
+        super(new Random(seed), null);
         this.weather = weather;
         this.planted = planted;
         KEYS.forEach(key -> partitions.put(key, new Partition()));
@@ -109,7 +106,7 @@ final class SpanningWorld {
             new Client();
             settle();
         }
-        String key = anyKey();
+        String key = pick(KEYS);
         var oldest = clients.stream()
                 .filter(client -> client.isBlocked() && client.keys.contains(key))
                 .findFirst();
@@ -126,8 +123,8 @@ final class SpanningWorld {
         for (int i = 0; i < 12; i++) {
             after(random.nextInt(40), () -> {
                 switch (random.nextInt(10)) {
-                    case 0, 1, 2 -> push(anyKey());
-                    case 3 -> partitions.get(anyKey()).failOver();
+                    case 0, 1, 2 -> push(pick(KEYS));
+                    case 3 -> partitions.get(pick(KEYS)).failOver();
                     case 4 -> disturbClient();
                     default -> new Client();
                 }
@@ -139,7 +136,7 @@ final class SpanningWorld {
     private void disturbClient() {
         var blocked = clients.stream().filter(Client::isBlocked).toList();
         if (!blocked.isEmpty()) {
-            var client = blocked.get(random.nextInt(blocked.size()));
+            var client = pick(blocked);
             if (weather == Weather.DEADLY && !client.isAttempting) {
                 client.isDead = true;
             } else {
@@ -165,15 +162,7 @@ final class SpanningWorld {
 
     private void after(long millis, Runnable action) {
         scheduled++;
-        time.after(TimeUnit.MILLISECONDS.toNanos(millis), action);
-    }
-
-    private long nowMillis() {
-        return 1 + TimeUnit.NANOSECONDS.toMillis(time.nanos());
-    }
-
-    private String anyKey() {
-        return KEYS.get(random.nextInt(KEYS.size()));
+        time.after(millis * MILLI, action);
     }
 
     private void push(String key) {

@@ -1,6 +1,6 @@
 package io.aitta.topology.membership;
 
-import static io.aitta.topology.membership.JoinerWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;

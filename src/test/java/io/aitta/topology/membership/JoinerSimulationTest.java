@@ -1,6 +1,6 @@
 package io.aitta.topology.membership;
 
-import static io.aitta.topology.membership.JoinerWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;

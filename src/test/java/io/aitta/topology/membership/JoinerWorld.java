@@ -7,7 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Seeds;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.sim.VirtualTime;
+import io.aitta.sim.Links;
+import io.aitta.sim.World;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.BootstrapCluster;
 import io.aitta.topology.membership.IncomingCalls.Identity;
@@ -18,7 +19,6 @@ import io.aitta.topology.rules.Topologies;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -32,8 +32,7 @@ import java.util.stream.Collectors;
  * reconciler and topology rules. Pekko Cluster ({@link PekkoModel}) and Raft ({@link GroupModel}) are models. Messages
  * between two nodes are delayed, but stay in order. Partitions do not split, and no new cluster is bootstrapped.
  */
-final class JoinerWorld {
-    static final long MILLI = 1_000_000;
+final class JoinerWorld extends World<Random> {
     static final String FIRST_CLUSTER = "old";
 
     private static final long STEP = 500 * MILLI;
@@ -135,24 +134,18 @@ final class JoinerWorld {
     }
 
     final Map<String, Machine> machines = new TreeMap<>();
-    /** The nodes that are cut off from all other nodes, but reach each other. */
-    final Set<Machine> cutOff = new HashSet<>();
-
-    final Random random;
     final JoinerBug bug;
     final PekkoModel pekko = new PekkoModel(this);
     final GroupModel groups = new GroupModel(this);
     final FencePromise promise = new FencePromise();
 
-    private final VirtualTime time = new VirtualTime();
-    private final Map<String, Long> lastArrivals = new HashMap<>();
-    private final boolean isTracing = Seeds.isRepeating();
+    private final Links<Machine> links = new Links<>(time);
 
     private int clusters;
 
     /** The machines have bootstrapped a cluster, with {@code _meta} on the first three, and are down. */
     JoinerWorld(Random random, List<Machine> all, JoinerBug bug) {
-        this.random = random;
+        super(random, printedIf(Seeds.isRepeating()));
         this.bug = bug;
         var table =
                 CreateTableRequest.newBuilder().setName("t").setPartitions(3).build();
@@ -163,10 +156,6 @@ final class JoinerWorld {
             machines.put(machine.name, machine);
             machine.store(topology);
         }
-    }
-
-    long now() {
-        return time.nanos();
     }
 
     void runFor(long nanos) {
@@ -185,12 +174,6 @@ final class JoinerWorld {
 
     String newClusterId() {
         return "new-" + ++clusters;
-    }
-
-    void trace(String format, Object... arguments) {
-        if (isTracing) {
-            System.out.printf("%8.1f %s%n", now() / 1e9, String.format(format, arguments));
-        }
     }
 
     // ---- what an operator or a fault does -----------------------------------------------------------------------
@@ -228,7 +211,7 @@ final class JoinerWorld {
 
     void restart(Machine machine) {
         kill(machine);
-        after(delay(), () -> start(machine, Start.NORMAL));
+        time.after(delay(), () -> start(machine, Start.NORMAL));
     }
 
     void wipe(Machine machine) {
@@ -242,8 +225,7 @@ final class JoinerWorld {
 
     void cut(List<Machine> some) {
         trace("cut off: %s", some.stream().map(machine -> machine.name).toList());
-        cutOff.clear();
-        cutOff.addAll(some);
+        links.cutOff(some);
     }
 
     /** As {@code FailoverAgent.adopt}. */
@@ -386,7 +368,7 @@ final class JoinerWorld {
     }
 
     boolean areLinked(Machine one, Machine other) {
-        return cutOff.contains(one) == cutOff.contains(other);
+        return !links.isCut(one, other);
     }
 
     boolean reaches(Run run, Run other) {
@@ -397,8 +379,7 @@ final class JoinerWorld {
     void send(Run from, String address, Consumer<Run> delivery) {
         var to = at(address).run;
         if (to != null && areLinked(from.machine, to.machine)) {
-            long at = lastArrivals.merge(from.machine.name + " " + address, now() + delay(), Math::max);
-            after(at - now(), to, () -> delivery.accept(to));
+            links.sendInOrder(from.machine, to.machine, delay(), () -> handle(to, () -> delivery.accept(to)));
         }
     }
 
@@ -407,16 +388,14 @@ final class JoinerWorld {
     }
 
     void after(long nanos, Run run, Runnable ifStillRunning) {
-        after(nanos, () -> {
-            if (now() < run.pausedUntil) {
-                after(run.pausedUntil - now(), run, ifStillRunning);
-            } else if (run.isAlive()) {
-                ifStillRunning.run();
-            }
-        });
+        time.after(nanos, () -> handle(run, ifStillRunning));
     }
 
-    private void after(long nanos, Runnable action) {
-        time.after(nanos, action);
+    private void handle(Run run, Runnable event) {
+        if (now() < run.pausedUntil) {
+            after(run.pausedUntil - now(), run, event);
+        } else if (run.isAlive()) {
+            event.run();
+        }
     }
 }

@@ -1,6 +1,6 @@
 package io.aitta.topology.membership;
 
-import static io.aitta.topology.membership.JoinerWorld.MILLI;
+import static io.aitta.sim.World.MILLI;
 
 import io.aitta.common.NodeId;
 import io.aitta.topology.Regions;

@@ -119,6 +119,11 @@ public final class FakeReplicas {
         replica.progress().publish(new ReplicaStatus.Open(status, Long.MAX_VALUE, false, false, 0));
     }
 
+    /** Withdraws the status, as a replica does when its binlog has failed. */
+    public static void withdraw(LocalReplica replica) {
+        replica.progress().withdraw();
+    }
+
     /** Returns the target of a snapshot fetch that tells {@code log} what it would tell the replica's log. */
     public static SnapshotTarget target(LocalReplica replica, ActorRef<ReplicaLog.Command> log) {
         return new IncomingSnapshot.Target(replica, log);

@@ -132,7 +132,7 @@ final class ChangeNode {
     }
 
     void failBinlogs() {
-        held.forEach(replica -> FakeReplicas.publish(replica, null));
+        held.forEach(FakeReplicas::withdraw);
     }
 
     /** Tells the node that its replicas have applied something. */

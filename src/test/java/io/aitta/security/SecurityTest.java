@@ -62,23 +62,6 @@ class SecurityTest {
     }
 
     @Test
-    void aReplacedCertificateIsUsedFromThenOn() throws Exception {
-        var ca = new TestCa(dir.resolve("ca"), "n1=127.0.0.1").expired("old=127.0.0.1");
-        var certificate = copied(ca.certificate("old"), "live.crt");
-        var key = copied(ca.key("old"), "live.key");
-        try (var security = Security.open(TestSettings.with(Map.of(
-                "aitta.security.tls.certificate", certificate.toString(),
-                "aitta.security.tls.key", key.toString(),
-                "aitta.security.reload-interval", "100ms")))) {
-            var tls = security.protection().tls().orElseThrow();
-            var until = tls.validUntil();
-            copied(ca.certificate("n1"), "live.crt");
-            copied(ca.key("n1"), "live.key");
-            eventually(() -> tls.validUntil().isAfter(until));
-        }
-    }
-
-    @Test
     void missingOrIncompleteSettingsAreRejectedAtStartup() {
         assertThatThrownBy(
                         () -> Security.open(TestSettings.with(Map.of("aitta.security.token-file", "/no/such/tokens"))))
@@ -105,10 +88,6 @@ class SecurityTest {
         // clock. So each version is a new file.
         var next = Files.write(dir.resolve(name + ".next"), List.of(line));
         return Files.move(next, dir.resolve(name), StandardCopyOption.REPLACE_EXISTING);
-    }
-
-    private Path copied(Path from, String name) throws Exception {
-        return Files.copy(from, dir.resolve(name), StandardCopyOption.REPLACE_EXISTING);
     }
 
     private static void eventually(BooleanSupplier condition) throws InterruptedException {

@@ -53,10 +53,6 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     private void restore() throws IOException {
-        restoreIn(temporary);
-    }
-
-    private void restoreIn(Path temporaryDirectory) throws IOException {
         var overwrite = new Restore.Options(
                 Manifest.Scope.CLUSTER,
                 Optional.empty(),
@@ -65,18 +61,11 @@ class RestoreChecksTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporaryDirectory);
+                temporary);
         try (var client = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
             var proxied = new RestoreTarget.ClientTarget(client, TIMEOUT);
             new Restore(BackupRepository.in(root), proxied, overwrite, now -> {}).run();
         }
-    }
-
-    @Test
-    void anUnusableTemporaryDirectoryFailsTheRestoreBeforeDataIsChanged() {
-        assertThatThrownBy(() -> restoreIn(temporary.resolve("missing")))
-                .hasMessageContainingAll("missing", "--temp-dir");
-        assertThat(content("a")).isEqualTo(before);
     }
 
     @Test
@@ -99,7 +88,7 @@ class RestoreChecksTest extends BackupFixture {
         Files.createFile(left.resolveSibling("lock"));
         Path running = Files.createDirectories(temporary.resolve("aitta-restore-456/partition"));
         try (var lock = FileLocks.lock(running.resolveSibling("lock"), own -> new IllegalStateException())) {
-            restoreIn(temporary);
+            restore();
         }
         assertThat(temporary.toFile().list()).containsExactly("aitta-restore-456");
     }

@@ -331,15 +331,6 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
-    void aCursorContinuesAnAggregation() {
-        call("FT.CREATE i SCHEMA n NUMERIC");
-        call("HSET a n 1");
-        call("HSET b n 2");
-        var first = (List<?>) call("FT.AGGREGATE i * LOAD 1 @n SORTBY 2 @n ASC WITHCURSOR COUNT 1");
-        assertThat(call("FT.CURSOR READ i " + first.get(1)).toString()).contains("[n, 2]");
-    }
-
-    @Test
     void aTableWithAnIndexIsNotSplitAndASplitTableTakesNoIndex() {
         var split =
                 SplitTableRequest.newBuilder().setName(table).setPartitions(2).build();

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs the launcher script in a directory tree of its own, with a fake java and a fake mvn that print their arguments.
+ * The tests that start real JVMs are in the packaging tier, which CI runs whenever the script has changed.
  */
 @Timeout(30)
 class LauncherTest {
@@ -175,6 +177,7 @@ class LauncherTest {
                     AITTA_JAVA_OPTS   | -XX:+UseG1GC               | MaxTenuringThreshold=15
                     JAVA_TOOL_OPTIONS | -XX:+UseSerialGC           | UseG1GC=false
                     """)
+    @Tag("packaging")
     void aNodesCollectorFitsItsMemoryAndTheUsersOptions(String variable, String options, String flags)
             throws Exception {
         assertThat(realJvmFlags(variable, options, "serve")).contains(flags.split(" "));
@@ -182,6 +185,7 @@ class LauncherTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
+    @Tag("packaging")
     void aNodeWithZgcGetsNoHugePages() throws Exception {
         assertThat(realJvmFlags("AITTA_JAVA_OPTS", "-XX:+UseZGC -Xmx256m", "serve"))
                 .contains("UseTransparentHugePages=false");
@@ -197,12 +201,14 @@ class LauncherTest {
         "JAVA_TOOL_OPTIONS, -Xmx4g -Xmn2g,      MaxHeapSize=4294967296",
         "JAVA_TOOL_OPTIONS, -XX:+UseG1GC -Xmx4g -XX:SoftMaxHeapSize=3g, MaxHeapSize=4294967296"
     })
+    @Tag("packaging")
     void aCommandStartsWithTheOptionsThatAllJvmsOfAContainerShare(String variable, String options, String flags)
             throws Exception {
         assertThat(realJvmFlags(variable, options, "get")).contains(flags.split(" "));
     }
 
     @Test
+    @Tag("packaging")
     void aCommandStartsWithTheHeapThatAFileOfOptionsSets() throws Exception {
         Path file = Files.writeString(dir.resolve("options"), "-Xms2g -Xmx2g");
         // The variable cannot hold a path with a space unless the path is quoted.

@@ -25,8 +25,9 @@
     <!--
       A small common pool would start a thread for every asynchronous stage of a CompletableFuture.
       Only a JVM on Linux knows the option for huge pages.
+      Each load of a TLS key puts it into a key store in memory, whose default of 10,000 rounds of hashing is slow without C2.
     -->
-    <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</aitta.test.jvm>
+    <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4 -Dkeystore.pkcs12.keyPbeIterationCount=1</aitta.test.jvm>
     <!-- The nodes of *IT classes have the threads of this many cores, as on a real server. With -1, those of this machine. -->
     <aitta.cores>16</aitta.cores>
     <!-- The JVMs for *Test classes, many of which wait more than they compute. -->

@@ -55,13 +55,19 @@ class ArgumentsTest extends SingleNodeFixture {
             })
     void aValueIsStoredUnchanged(String value) {
         shell.run("set", "--", "a", value).prints("OK\n");
-        shell.run("get", "a").prints(value + "\n");
+        assertThat(aitta.client()
+                        .table("default")
+                        .get("a")
+                        .await()
+                        .orElseThrow()
+                        .utf8())
+                .isEqualTo(value);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "@x", "-x", "-temp", "--ttl", "-h"})
     void theArgumentAfterAnOptionIsAlwaysItsValue(String value) {
-        shell.run("set", "--", "a", value);
+        aitta.client().table("default").set("a", value).await();
         shell.run("del", "a", "--if-value", value).prints("removed 1 of 1\n");
     }
 

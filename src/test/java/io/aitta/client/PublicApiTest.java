@@ -4,7 +4,9 @@ import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Descriptors.FileDescriptor;
+import com.tngtech.archunit.ArchConfiguration;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.aitta.proto.v1.BackupProto;
@@ -19,14 +21,10 @@ class PublicApiTest {
         var forTools = Stream.of(BackupProto.getDescriptor(), LoadProto.getDescriptor())
                 .flatMap(PublicApiTest::classesOf)
                 .collect(toSet());
-        var members = new ClassFileImporter()
-                        .withImportOption(location ->
-                                !location.contains("test-classes") && !location.contains("/client/transport/"))
-                        .importPackagesOf(AittaClient.class)
-                        .stream()
-                        .filter(PublicApiTest::isPublic)
-                        .flatMap(type -> type.getMembers().stream())
-                        .filter(member -> member.getModifiers().contains(JavaModifier.PUBLIC));
+        var members = clientClasses().stream()
+                .filter(PublicApiTest::isPublic)
+                .flatMap(type -> type.getMembers().stream())
+                .filter(member -> member.getModifiers().contains(JavaModifier.PUBLIC));
 
         assertThat(members)
                 .isNotEmpty()
@@ -34,6 +32,17 @@ class PublicApiTest {
                         .map(type -> type.getName().split("[$]")[0])
                         .anyMatch(name -> forTools.contains(name) || name.startsWith("io.aitta.client.transport.")))
                 .isEmpty();
+    }
+
+    /** The test needs only the names of the classes that the client uses, and reading those classes too would take seconds. */
+    private static JavaClasses clientClasses() {
+        return ArchConfiguration.withThreadLocalScope(configuration -> {
+            configuration.setResolveMissingDependenciesFromClassPath(false);
+            return new ClassFileImporter()
+                    .withImportOption(
+                            location -> !location.contains("test-classes") && !location.contains("/client/transport/"))
+                    .importPackagesOf(AittaClient.class);
+        });
     }
 
     private static boolean isPublic(JavaClass type) {

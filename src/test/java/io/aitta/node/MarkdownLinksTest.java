@@ -6,8 +6,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -21,6 +23,8 @@ class MarkdownLinksTest {
     private static final Pattern CODE_BLOCK = Pattern.compile("(?s)```.*?```");
     private static final Pattern RELATIVE_LINK = Pattern.compile("]\\((?![a-z]+:)([^)\\s]+)\\)");
     private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.+)$");
+
+    private final Map<Path, List<String>> anchorsByPage = new HashMap<>();
 
     @Test
     void everyRelativeLinkResolves() throws IOException {
@@ -68,7 +72,7 @@ class MarkdownLinksTest {
         return pages;
     }
 
-    private static List<String> brokenLinks(List<Path> pages) throws IOException {
+    private List<String> brokenLinks(List<Path> pages) throws IOException {
         var broken = new ArrayList<String>();
         for (Path page : pages) {
             for (String link : findAll(RELATIVE_LINK, page)) {
@@ -80,10 +84,16 @@ class MarkdownLinksTest {
         return broken;
     }
 
-    private static boolean resolves(Path page, String link) throws IOException {
+    private boolean resolves(Path page, String link) throws IOException {
         String[] parts = link.split("#", 2);
         Path target = parts[0].isEmpty() ? page : page.resolveSibling(parts[0]);
-        return Files.exists(target) && (parts.length == 1 || anchors(target).contains(parts[1]));
+        if (parts.length == 1 || !Files.exists(target)) {
+            return Files.exists(target);
+        }
+        if (!anchorsByPage.containsKey(target.normalize())) {
+            anchorsByPage.put(target.normalize(), anchors(target));
+        }
+        return anchorsByPage.get(target.normalize()).contains(parts[1]);
     }
 
     /** The anchors that GitHub generates for the headings of a page. */

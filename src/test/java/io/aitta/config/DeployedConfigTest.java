@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Checks that a node accepts the example configuration files under deploy/. */
 class DeployedConfigTest {
     @ParameterizedTest
-    @CsvSource({"node.conf, SEGMENTS", "node-postgres.conf, POSTGRES"})
+    @CsvSource({"node.conf, SEGMENTS", "node-h2.conf, H2", "node-postgres.conf, POSTGRES"})
     void theConfigurationFilesUnderDeployAreValid(String file, String backend) {
         var settings = Settings.load(TestSettings.options(Optional.of(Path.of("deploy", file)), Map.of()));
 

@@ -117,6 +117,18 @@ final class ClusterNode extends TestNode {
         }
     }
 
+    /** The value of the first metric whose name begins with {@code name}. */
+    long metric(String name) {
+        return get("/metrics")
+                .orElseThrow()
+                .body()
+                .lines()
+                .filter(line -> line.startsWith(name))
+                .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                .findFirst()
+                .orElseThrow();
+    }
+
     /** HOST:PORT of its HTTP port. */
     String httpHostPort() {
         return host() + ":" + ports().http();

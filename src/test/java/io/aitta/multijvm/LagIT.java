@@ -62,8 +62,8 @@ class LagIT {
                 Duration.ofSeconds(60),
                 () -> cluster.allBut(away).stream()
                         .anyMatch(node -> megabytes < TOO_MUCH
-                                ? metric(node, "aitta_binlog_retained_bytes") > leastRetained
-                                : metric(node, "aitta_binlog_readers_lost_total") > 0));
+                                ? node.metric("aitta_binlog_retained_bytes") > leastRetained
+                                : node.metric("aitta_binlog_readers_lost_total") > 0));
         long begin = System.nanoTime();
         cluster.restart(away);
         var healthy = shell(cluster).run("wait-healthy", "--timeout", "120s");
@@ -75,18 +75,7 @@ class LagIT {
                 () -> compareReplicas(cluster).contains(ALL_EQUAL));
         stage.say("%s has caught up on %d MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
         load.awaitProgress();
-        return metric(away, "aitta_snapshots_installed_total");
-    }
-
-    private static long metric(ClusterNode node, String name) {
-        return node.get("/metrics")
-                .orElseThrow()
-                .body()
-                .lines()
-                .filter(line -> line.startsWith(name))
-                .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
-                .findFirst()
-                .orElseThrow();
+        return away.metric("aitta_snapshots_installed_total");
     }
 
     private static String compareReplicas(Cluster cluster) {

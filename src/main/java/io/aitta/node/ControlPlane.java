@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.health.Fault;
 import io.aitta.health.HealthMonitor;
 import io.aitta.node.Lifecycle.End;
+import io.aitta.orchestrator.AittaDowningProvider;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Downing;
 import io.aitta.orchestrator.FailoverAgent;
@@ -13,14 +14,12 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.RunningReplicas;
-import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.PrimaryTransfer;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.Regions;
 import java.time.Duration;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.Props;
 
 /** The part of a node that joins the cluster, takes part in its orchestration, and reacts to faults and failovers. */
 final class ControlPlane {
@@ -179,11 +178,8 @@ final class ControlPlane {
 
     private void handleFaults(OrchestratorClient client) {
         var limits = base.sections().health();
-        CriticalActors.start(
-                system,
-                Downing.create(monitor, view::current, client::isAwaited, limits.removeAfter()),
-                "aitta-downing",
-                Props.empty());
+        AittaDowningProvider.start(
+                system, Downing.create(monitor, view::current, client::isAwaited, limits.removeAfter()));
         var handler = new FaultHandler(
                 self,
                 monitor,

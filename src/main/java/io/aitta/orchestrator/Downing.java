@@ -35,8 +35,9 @@ import org.apache.pekko.cluster.typed.Down;
 import org.apache.pekko.cluster.typed.Subscribe;
 
 /**
- * Removes unreachable members from the Pekko cluster when {@link DowningRule} says so. It runs on every node. Pekko's
- * split brain resolver is unsuitable: it stops the minority, which must keep voting and serving eventual reads.
+ * Removes unreachable members from the Pekko cluster when {@link DowningRule} says so. {@link
+ * AittaDowningProvider} runs it on every node. Pekko's split brain resolver is unsuitable: it stops the minority, which
+ * must keep voting and serving eventual reads.
  */
 public final class Downing extends AbstractBehavior<Object> {
     private static final Duration TICK = Duration.ofMillis(250);

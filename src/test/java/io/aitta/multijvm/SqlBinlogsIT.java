@@ -64,8 +64,9 @@ class SqlBinlogsIT {
     @Test
     void aClusterWithItsBinlogsInH2LosesNoAcknowledgedWrite() throws Exception {
         H2File.registerFileSystem();
-        run(planFrom("deploy/node-h2.conf"), node -> {
-            String url = H2File.jdbcUrl(0, node.dataDir().resolve("journal/journal").toString());
+        cluster = stage.cluster(planFrom("deploy/node-h2.conf"));
+        run(node -> {
+            String url = H2File.jdbcUrl(0, node.dataDir() + "/journal/journal");
             return DriverManager.getConnection(url + ";ACCESS_MODE_DATA=r;IFEXISTS=TRUE", "sa", "");
         });
     }
@@ -73,9 +74,14 @@ class SqlBinlogsIT {
     @Test
     void aClusterWithItsBinlogsInPostgresLosesNoAcknowledgedWrite() throws Exception {
         try (var postgres = PostgresServer.create()) {
-            run(
-                    planFrom("deploy/node-postgres.conf").with("aitta.journal.postgres.url=" + postgres.url()),
-                    node -> DriverManager.getConnection(postgres.url(), "aitta", ""));
+            String url = postgres.url();
+            cluster = stage.cluster(planFrom("deploy/node-postgres.conf").with("aitta.journal.postgres.url=" + url));
+            try {
+                run(node -> DriverManager.getConnection(url, "aitta", ""));
+            } finally {
+                // Otherwise the nodes' logs would end with the loss of their database.
+                cluster.killAll();
+            }
         }
     }
 
@@ -94,8 +100,8 @@ class SqlBinlogsIT {
                         "aitta.orchestrator.repair-after=1h");
     }
 
-    private void run(Cluster.Plan plan, Database database) throws SQLException {
-        cluster = stage.cluster(plan).start();
+    private void run(Database database) throws SQLException {
+        cluster.start();
         commands = new AdminCommands(cluster);
         client = cluster.client(LIMIT);
         client.admin()
@@ -106,8 +112,8 @@ class SqlBinlogsIT {
                         .build());
         commands.awaitSettled();
         catchUpFromASnapshot();
-        try (var load = Load.on(cluster, BUSY, stage.random(), Duration.ofSeconds(10))
-                .withTransactions(stage.random())) {
+        try (var load =
+                Load.on(cluster, BUSY, stage.random(), Duration.ofSeconds(10)).withTransactions(stage.random())) {
             moveThePrimary();
             load.awaitProgress();
             split();
@@ -126,7 +132,8 @@ class SqlBinlogsIT {
             load.verify();
             stage.say("%s", load.summary());
         }
-        written.forEach((key, value) -> assertThat(client.table(LAGGING).get(key).await().map(VersionedValue::bytes))
+        written.forEach((key, value) -> assertThat(
+                        client.table(LAGGING).get(key).await().map(VersionedValue::bytes))
                 .as("the acknowledged write of %s", key)
                 .contains(value));
         AdminCommands.awaitEqualReplicas(new Shell(cluster.endpoints()), LIMIT);

@@ -332,7 +332,8 @@ class OrchestratorClusterTest {
                             welcomes::add,
                             obstacle -> {},
                             (reason, message) -> rejections.add(reason + ": " + message)));
-            kit.spawn(Downing.create(health, view::current, client::isAwaited, Duration.ofMinutes(2)));
+            AittaDowningProvider.start(
+                    kit.system(), Downing.create(health, view::current, client::isAwaited, Duration.ofMinutes(2)));
         }
 
         void stop() {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
@@ -22,6 +23,7 @@ import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Replica;
+import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
@@ -365,25 +367,20 @@ public final class RoutingTable {
             return !isRedisCluster() && table.getOptions().getPipelineOrder() != PipelineOrder.PIPELINE_ORDER_PARTITION;
         }
 
-        /** @throws ApiException if a merge has paused the table */
+        /** @throws ApiException if a merge of release 0.4.0 has paused the table */
         public void requireInService() {
-            requireMergeId(0);
+            if (table.hasMerge()) {
+                throw ApiException.of(ErrorReason.TABLE_PAUSED, Release.unfinishedMerge(name()));
+            }
         }
 
-        /** @throws ApiException unless the id is that of the merge in progress, or 0 while there is none */
-        public void requireMergeId(long id) {
-            if (id != 0 && !table.hasMerge()) {
-                // A merge sends no request before all nodes know of it, so a retry would not help.
+        /** Like {@link #requireInService}, and rejects the requests of such a merge, which could overwrite newer values. */
+        public void requireInService(RequestHeader header) {
+            requireInService();
+            if (header.getMergeId() != 0) {
                 throw ApiException.of(
                         ErrorReason.MERGE_CONFLICT,
                         "table '" + name() + "' has no merge in progress, so merge_id must be 0");
-            } else if (id != table.getMerge().getId()) {
-                throw ApiException.of(
-                        ErrorReason.TABLE_PAUSED,
-                        id == 0
-                                ? "table '" + name() + "' is paused until 'aitta table merge' has completed"
-                                : "another command has taken over the merge of table '" + name()
-                                        + "', or this node's topology is outdated");
             }
         }
 
@@ -509,9 +506,8 @@ public final class RoutingTable {
 
         /** The size limit for a value: the smaller of the table's limit, if it has one, and the node's. */
         public int maxValueBytes(LimitSettings limits) {
-            int nodesLimit = limits.at(clusterVersion).valueBytes();
-            // A merge also restores the values that were written before the limit was lowered.
-            int own = table.hasMerge() ? 0 : table.getOptions().getMaxValueBytes();
+            int nodesLimit = limits.valueBytes();
+            int own = table.getOptions().getMaxValueBytes();
             return own == 0 || Integer.compareUnsigned(own, nodesLimit) > 0 ? nodesLimit : own;
         }
 
@@ -521,10 +517,10 @@ public final class RoutingTable {
                     .setDefaultTimeToLiveMillis(defaultTimeToLiveMillis())
                     .setMaxKeyBytes(limits.maxKeyBytes())
                     .setMaxValueBytes(maxValueBytes(limits))
-                    .setMaxNameBytes(limits.at(clusterVersion).nameBytes())
-                    .setMaxRequestBytes(limits.at(clusterVersion).requestBytes())
+                    .setMaxNameBytes(limits.nameBytes())
+                    .setMaxRequestBytes(limits.requestBytes())
                     .setSharded(isSharded())
-                    .setMaxBitmapBytes(table.hasMerge() ? 0 : table.getOptions().getMaxValueBytes())
+                    .setMaxBitmapBytes(table.getOptions().getMaxValueBytes())
                     .setClusterVersion(clusterVersion)
                     .setIsDefault(name().equals("default"))
                     .setName(name())

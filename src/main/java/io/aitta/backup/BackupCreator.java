@@ -167,15 +167,7 @@ public final class BackupCreator {
         catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
         String directory = BackupRepository.newDirectory(catalog.newest() + 1);
         return new StartedRun(
-                directory,
-                topology.getClusterId(),
-                started,
-                true,
-                scope,
-                tables,
-                BackupFormat.WRITTEN,
-                logStart,
-                topology.getEpoch());
+                directory, topology.getClusterId(), started, true, scope, tables, logStart, topology.getEpoch());
     }
 
     private Optional<BackupLog.LogPosition> endOfLog() throws IOException {

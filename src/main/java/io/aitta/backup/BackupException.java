@@ -40,7 +40,7 @@ public class BackupException extends RuntimeException {
     }
 
     /** A file is missing or corrupt. The message names it. */
-    public static final class Corrupt extends BackupException {
+    public static class Corrupt extends BackupException {
         private static final long serialVersionUID = 1L;
 
         public Corrupt(String sentence) {
@@ -49,6 +49,15 @@ public class BackupException extends RuntimeException {
 
         Corrupt(String sentence, Throwable cause) {
             super(sentence, cause);
+        }
+    }
+
+    /** A file is intact, but only an older release reads it. Retention keeps such a backup. */
+    static final class OldFormat extends Corrupt {
+        private static final long serialVersionUID = 1L;
+
+        OldFormat(String sentence) {
+            super(sentence);
         }
     }
 }

@@ -39,9 +39,6 @@ import java.util.stream.LongStream;
  * writes to a directory with a random name. Its last step creates the manifest, which only one run can do for each
  * number. So if a manifest exists for a directory's number but names another directory, the directory can never become
  * a backup, and may be deleted.
- *
- * <p>Release 0.2.0 ignores the files of increments, and restores their changes as those of a continuous backup. So they
- * need no new cluster version.
  */
 public final class BackupRepository implements Closeable {
     /** The lock of the process that makes a numbered backup. */
@@ -57,8 +54,6 @@ public final class BackupRepository implements Closeable {
      *
      * @param full false for an incremental backup of release 0.2.0
      * @param tables the definitions of the tables to back up, without files
-     * @param format the format of the files. Release 0.1.0 does not store it, so null is read as that release's
-     *     format
      * @param logStart the newest batch of the log before the run began; empty if there was no log
      * @param topologyEpoch the epoch of the topology that the tables come from
      */
@@ -69,12 +64,10 @@ public final class BackupRepository implements Closeable {
             boolean full,
             Manifest.Scope scope,
             List<TableBackup> tables,
-            BackupFormat format,
             Optional<BackupLog.LogPosition> logStart,
             long topologyEpoch) {
         StartedRun {
             checkDirectory(directory);
-            format = format == null ? BackupFormat.SINGLE_FILE : format;
         }
 
         int number() {
@@ -260,7 +253,7 @@ public final class BackupRepository implements Closeable {
         ChecksummedJson.create(storage, begun.directory() + BEGUN, begun);
     }
 
-    /** Returns the unfinished run that began last; empty if there is none, or if its format is no longer written. */
+    /** Returns the unfinished run that began last; empty if there is none, or if it is not a full backup. */
     Optional<StartedRun> resumable(Catalog catalog) throws IOException {
         StartedRun last = null;
         for (String directory : catalog.unfinished()) {
@@ -269,7 +262,7 @@ public final class BackupRepository implements Closeable {
                 last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
             }
         }
-        return Optional.ofNullable(last).filter(begun -> begun.full() && begun.format() == BackupFormat.WRITTEN);
+        return Optional.ofNullable(last).filter(StartedRun::full);
     }
 
     private StartedRun readBegun(String directory) throws IOException {

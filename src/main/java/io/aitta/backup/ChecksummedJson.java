@@ -73,7 +73,7 @@ final class ChecksummedJson {
     static boolean create(BackupStorage storage, String name, Object content) throws IOException {
         JsonNode tree = MAPPER.valueToTree(content);
         var whole = MAPPER.createObjectNode();
-        whole.put("format", BackupFormat.WRITTEN.number());
+        whole.put("format", BackupFormat.NUMBER);
         whole.put("crc32c", checksum(tree));
         whole.set("content", tree);
         try (var upload = storage.create(name)) {
@@ -88,7 +88,11 @@ final class ChecksummedJson {
         try (var in = storage.read(name)) {
             JsonNode whole = MAPPER.readTree(in);
             int format = whole.path("format").asInt();
-            if (BackupFormat.withNumber(format).isEmpty()) {
+            if (format == BackupFormat.NUMBER - 1) {
+                throw new BackupException.OldFormat(
+                        "'" + file + "' has the format of release 0.1.0, which this release does not read. The"
+                                + " 'aitta restore' of release 0.5.0 restores a full backup in that format");
+            } else if (format != BackupFormat.NUMBER) {
                 throw new Corrupt("'" + file + "' has format " + format + ", which this release does not know");
             }
             JsonNode content = whole.path("content");
@@ -98,6 +102,11 @@ final class ChecksummedJson {
             if (!content.isObject()) {
                 throw new Corrupt("'" + file + "' is corrupt: it has no content");
             }
+            if (type == Manifest.class && isIncremental(content)) {
+                throw new BackupException.OldFormat(
+                        "'" + file + "' is an incremental backup of release 0.2.0. The 'aitta restore' of that"
+                                + " release restores it, and --until NUMBER restores an earlier full backup");
+            }
             return MAPPER.treeToValue(content, type);
         } catch (NoSuchFileException e) {
             throw new Corrupt("'" + file + "' is missing", e);
@@ -106,6 +115,13 @@ final class ChecksummedJson {
         } catch (CharConversionException e) {
             throw new Corrupt("'" + file + "' is corrupt: " + e.getMessage(), e);
         }
+    }
+
+    /** Such a manifest must not be taken for a full backup: its files have only changes. */
+    private static boolean isIncremental(JsonNode manifest) {
+        return manifest.findValues("files").stream()
+                .flatMap(files -> files.findValues("base").stream())
+                .anyMatch(base -> base.asInt() != 0);
     }
 
     /** The message of a failure to decode, without Jackson's names of classes and positions. */

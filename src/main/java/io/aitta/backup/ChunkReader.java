@@ -16,6 +16,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
@@ -41,7 +42,6 @@ public final class ChunkReader implements AutoCloseable {
     private final String file;
     private final InputStream in;
     private final CRC32C whole = new CRC32C();
-    private final BackupFormat format;
     private final BackupBegin begin;
     private @Nullable BackupEnd end;
     private long events;
@@ -53,8 +53,9 @@ public final class ChunkReader implements AutoCloseable {
         this.file = storage.locate(name);
         this.in = new BufferedInputStream(read(storage, name));
         try {
-            format = BackupFormat.withMagic(read(BackupFormat.MAGIC_BYTES))
-                    .orElseThrow(() -> corrupt("it is not a backup file, or this release does not know its format"));
+            if (!Arrays.equals(read(BackupFormat.MAGIC_BYTES), BackupFormat.magic())) {
+                throw corrupt("it is not a backup file, or this release does not know its format");
+            }
             BackupRecord first = record();
             if (!first.hasBegin()) {
                 throw corrupt("its header is missing");
@@ -82,7 +83,7 @@ public final class ChunkReader implements AutoCloseable {
         boolean ours = reader.begin.getTableEpoch() == stored.table().epoch()
                 && reader.begin.getPartition() == expected.partition()
                 && reader.begin.getWhole() != segment.changes()
-                && (!isFirst || reader.begin.getAfterIndex() == expected.afterIndex());
+                && (!isFirst || reader.begin.getAfterIndex() == 0);
         if (!ours) {
             reader.close();
             throw new Corrupt("'" + reader.file + "' belongs to another partition or backup");
@@ -192,7 +193,7 @@ public final class ChunkReader implements AutoCloseable {
             throw corrupt("the record at byte " + recordAt + " has a wrong checksum");
         }
         try {
-            return BackupRecord.parseFrom(format.decompress(payload, MAX_RECORD_BYTES));
+            return BackupRecord.parseFrom(BackupFormat.decompress(payload, MAX_RECORD_BYTES));
         } catch (IOException e) {
             throw corrupt("the record at byte " + recordAt + " cannot be decoded: " + e.getMessage());
         }

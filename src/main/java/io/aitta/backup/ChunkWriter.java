@@ -25,12 +25,12 @@ final class ChunkWriter implements AutoCloseable {
     long write(byte[] record) throws IOException {
         long before = bytes;
         if (bytes == 0) {
-            append(BackupFormat.WRITTEN.magic());
+            append(BackupFormat.magic());
         }
         byte[] payload = BackupFormat.compress(record);
         // Reading the file back compares only its checksum, which is computed after the compression.
         Invariant.check(
-                Arrays.equals(BackupFormat.WRITTEN.decompress(payload, record.length), record),
+                Arrays.equals(BackupFormat.decompress(payload, record.length), record),
                 "a compressed record differs from its original");
         var crc = new CRC32C();
         crc.update(payload);

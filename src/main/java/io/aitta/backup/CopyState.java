@@ -16,7 +16,6 @@ import io.aitta.transfer.BinlogCursor;
 import io.aitta.transfer.BinlogCursor.Position;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,9 +165,6 @@ final class CopyState {
         return new PartitionFile(
                 partition,
                 new SlotRange(target.getFirstSlot(), target.getLastSlot()),
-                Map.of(),
-                0,
-                0,
                 reached.index(),
                 reached.term(),
                 reached.fingerprint(),

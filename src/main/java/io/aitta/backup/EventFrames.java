@@ -30,7 +30,7 @@ public final class EventFrames {
         // A frame that is cut off fails to decompress.
         byte[] payload = BackupFormat.readDeclared(
                 in, length.length < Integer.BYTES ? 0 : ByteBuffer.wrap(length).getInt());
-        return BackupEvents.parseFrom(BackupFormat.SEGMENTED.decompress(payload, SizeLimits.ENTRY))
+        return BackupEvents.parseFrom(BackupFormat.decompress(payload, SizeLimits.ENTRY))
                 .getEventsList();
     }
 }

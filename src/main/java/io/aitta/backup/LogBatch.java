@@ -235,7 +235,7 @@ public final class LogBatch {
             throw corrupt(file, "a batch has a wrong checksum");
         }
         try {
-            byte[] json = BackupFormat.SEGMENTED.decompress(encodedHeader, SizeLimits.ENTRY);
+            byte[] json = BackupFormat.decompress(encodedHeader, SizeLimits.ENTRY);
             return new LogBatch(ChecksummedJson.decode(json, Header.class), encodedHeader, body, checksum);
         } catch (IOException e) {
             throw corrupt(file, "the header of a batch cannot be decoded: " + ChecksummedJson.problemOf(e));

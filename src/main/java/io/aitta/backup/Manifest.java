@@ -22,8 +22,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Describes a full backup. It is written last: a backup without it is incomplete. Releases up to 0.2.0 have also
- * described incremental backups in this way. Those are listed, verified and deleted, but not restored.
+ * Describes a full backup. It is written last: a backup without it is incomplete.
  *
  * @param number the backup's number, starting at 1
  * @param directory the name of the directory in the repository that holds the backup's files
@@ -89,7 +88,7 @@ public record Manifest(
 
     /**
      * Whether the writer of the log has made this backup of one table after a {@link TableSwitch}. It supplements the
-     * full backup before it, and is deleted with that backup. Release 0.4.0 takes it for an ordinary backup of that table.
+     * full backup before it, and is deleted with that backup.
      */
     @JsonIgnore
     public boolean isTableCopy() {
@@ -108,7 +107,7 @@ public record Manifest(
 
     @Override
     public boolean holdsAllData() {
-        return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
+        return true;
     }
 
     /**
@@ -127,11 +126,7 @@ public record Manifest(
 
     @Override
     public Set<Integer> bases() {
-        return tables.stream()
-                .flatMap(table -> table.files().stream())
-                .filter(file -> !file.holdsAllData() && file.base() != number)
-                .map(PartitionFile::base)
-                .collect(Collectors.toSet());
+        return Set.of();
     }
 
     /**
@@ -245,9 +240,6 @@ public record Manifest(
      * rows. If these were read at different log indexes, it also has the changes from the first index to the last.
      *
      * @param slots the slots that the partition owned at the end of the file
-     * @param splits empty, except in an incremental backup of release 0.2.0. That release needs the field
-     * @param base 0, except in an incremental backup of release 0.2.0, where it is the number of an earlier backup
-     * @param afterIndex 0, except in such a backup, where the changes start after this log index
      * @param index the log index at which the file ends
      * @param term the Raft term at that log index
      * @param fingerprint the {@link io.aitta.common.Fingerprint} at that log index
@@ -255,15 +247,11 @@ public record Manifest(
      * @param events the number of keys
      * @param bytes the size of all segments
      * @param crc32c the checksum of the first segment
-     * @param segments the segments in the order in which they were read. A manifest of release 0.1.0 lists none, and
-     *     the file then has a single segment
+     * @param segments the segments in the order in which they were read
      */
     public record PartitionFile(
             int partition,
             SlotRange slots,
-            Map<Integer, Long> splits,
-            int base,
-            long afterIndex,
             long index,
             long term,
             long fingerprint,
@@ -273,14 +261,7 @@ public record Manifest(
             String crc32c,
             List<Segment> segments) {
         public PartitionFile {
-            segments = segments == null
-                    ? List.of(new Segment(0, base != 0, events, bytes, crc32c, ""))
-                    : List.copyOf(segments);
-        }
-
-        /** Whether this is a full rather than an incremental backup of the partition. */
-        public boolean holdsAllData() {
-            return base == 0;
+            segments = List.copyOf(segments);
         }
 
         /** The {@link RowDigest} of all rows as they were read; empty if the file is of release 0.2.0. */

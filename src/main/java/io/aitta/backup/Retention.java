@@ -98,7 +98,11 @@ public final class Retention {
      */
     private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int oldestKept) {
         var expired = new TreeSet<>(numbersOf(catalog, scope));
-        expired.addAll(catalog.unreadable().keySet());
+        catalog.unreadable().forEach((number, problem) -> {
+            if (!(problem instanceof BackupException.OldFormat)) {
+                expired.add(number);
+            }
+        });
         expired.tailSet(oldestKept).clear();
         var kept = new TreeSet<>(catalog.unreadable().keySet());
         catalog.backups().forEach(backup -> kept.add(backup.number()));

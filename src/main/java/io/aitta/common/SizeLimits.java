@@ -19,9 +19,6 @@ public final class SizeLimits {
     /** The highest value of {@code aitta.limits.request-bytes}: the largest value, and an eighth for its keys. */
     public static final int MAX_REQUEST = MAX_VALUE + MAX_VALUE / 8;
 
-    /** The highest value of {@code aitta.limits.request-bytes} without {@link Feature#LARGE_VALUES}. */
-    public static final int MAX_REQUEST_OF_VERSION_4 = 256 << 20;
-
     /**
      * The upper bound for any log entry, binlog row or message. It has space for the changes and the outcome of one
      * operation of the maximum size, and for some small operations beside it.

@@ -10,11 +10,9 @@ import com.typesafe.config.ConfigValueType;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.jline.utils.Levenshtein;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * The valid configuration keys, which are those in reference.conf. Without this check, a misspelt key would be ignored,
@@ -22,42 +20,6 @@ import org.slf4j.LoggerFactory;
  */
 final class ConfigKeyValidator {
     private static final String ROOT = "aitta";
-
-    private static final String BY_HEAP_BUDGET = "this memory is now a share of the heap";
-    private static final String BY_CONSTANT = "its former default is now a constant";
-    private static final String BY_RETENTION =
-            "aitta.replication.retention-size now limits the binlogs of the whole node";
-
-    /**
-     * Settings that no longer have an effect, each with the explanation for the warning. They are still accepted,
-     * because release 0.4.0 accepts them, so rejecting them could stop a rolling upgrade.
-     */
-    private static final Map<String, String> RETIRED = Map.ofEntries(
-            entry("aitta.replication.resident-bytes", BY_HEAP_BUDGET),
-            entry("aitta.replication.queued-write-bytes", BY_HEAP_BUDGET),
-            entry("aitta.replication.keep-bytes", BY_RETENTION),
-            entry("aitta.replication.catch-up-bytes", BY_RETENTION),
-            entry("aitta.bootstrap.duplicate-grace", BY_CONSTANT),
-            entry("aitta.bootstrap.hello-interval", BY_CONSTANT),
-            entry("aitta.bootstrap.settle", BY_CONSTANT),
-            entry("aitta.journal.group-bytes", BY_CONSTANT),
-            entry("aitta.journal.max-queued-reads", BY_CONSTANT),
-            entry("aitta.journal.reader-threads", BY_CONSTANT),
-            entry("aitta.orchestrator.max-concurrent-transfers", BY_CONSTANT),
-            entry("aitta.orchestrator.max-queued", BY_CONSTANT),
-            entry("aitta.orchestrator.retry-after", BY_CONSTANT),
-            entry("aitta.orchestrator.slow-down-after", BY_CONSTANT),
-            entry("aitta.orchestrator.write-timeout", BY_CONSTANT),
-            entry("aitta.replication.batch-bytes", BY_CONSTANT),
-            entry("aitta.replication.batch-operations", BY_CONSTANT),
-            entry("aitta.replication.commit-notice", BY_CONSTANT),
-            entry("aitta.replication.election-retry", BY_CONSTANT),
-            entry("aitta.replication.election-stagger", BY_CONSTANT),
-            entry("aitta.replication.queued-reads", BY_CONSTANT),
-            entry("aitta.replication.queued-writes", BY_CONSTANT),
-            entry("aitta.replication.retransmit", BY_CONSTANT),
-            entry("aitta.replication.transfer-limit", BY_CONSTANT),
-            entry("aitta.replication.uncommitted-batches", BY_CONSTANT));
 
     private final ConfigObject reference;
     private final List<String> paths = new ArrayList<>();
@@ -86,14 +48,10 @@ final class ConfigKeyValidator {
     }
 
     private void check(ConfigValue given, @Nullable ConfigValue known, String path) {
-        if (RETIRED.containsKey(path)) {
-            LoggerFactory.getLogger(ConfigKeyValidator.class)
-                    .warn(
-                            "{} ({}) has no effect any more, because {}. Remove it",
-                            path,
-                            ConfigSection.where(given.origin()),
-                            RETIRED.get(path));
-            return;
+        if (path.equals("aitta.security.quota-file")) {
+            // The nearest key would be token-file, which is bad advice.
+            throw new ConfigException(path + " (" + ConfigSection.where(given.origin())
+                    + ") no longer exists. Remove it, and put its quotas into the section aitta.quota.table");
         }
         if (known == null) {
             throw unknown(path, originOf(given), nearest(path));

@@ -1,6 +1,5 @@
 package io.aitta.config;
 
-import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import java.util.Optional;
@@ -69,29 +68,6 @@ public record LimitSettings(
      */
     public int nameBytes() {
         return Math.min(valueBytes, requestBytes / NAMES_PER_REQUEST);
-    }
-
-    /** The limits in effect at a cluster version. Until {@link Feature#LARGE_VALUES}, they stay in the range of 0.4.0. */
-    public LimitSettings at(int clusterVersion) {
-        if (Feature.LARGE_VALUES.isEnabledAt(clusterVersion)) {
-            return this;
-        }
-        int request = Math.min(requestBytes, SizeLimits.MAX_REQUEST_OF_VERSION_4);
-        // Release 0.4.0 allows a quarter of the request, and its own automatic limit is a quarter of the default
-        // request.
-        int value = valueBytes <= request / NAMES_PER_REQUEST
-                ? valueBytes
-                : Math.min(valueBytes, SizeLimits.DEFAULT_REQUEST / NAMES_PER_REQUEST);
-        return new LimitSettings(
-                keyBytes,
-                value,
-                keysPerRequest,
-                request,
-                inFlightRequests,
-                memoryBytes,
-                watchStreams,
-                pipelineStreams,
-                pipelineCalls);
     }
 
     /** Whether the value size limit is below its default for a large heap, because of a smaller heap or a setting. */

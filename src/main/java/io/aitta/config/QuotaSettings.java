@@ -50,7 +50,7 @@ public record QuotaSettings(Map<String, Limit> tables, Map<String, Limit> users)
     }
 
     /** Parses a size such as {@code 10MiB}; 0 if it is malformed. */
-    static long size(String text) {
+    private static long size(String text) {
         try {
             return ConfigValueFactory.fromAnyRef(text).atKey("size").getBytes("size");
         } catch (com.typesafe.config.ConfigException malformed) {

@@ -95,8 +95,7 @@ public record Settings(
                         .withFallback(reference),
                 options);
         new ConfigKeyValidator(known).check(merged.root());
-        String quotaFile = ConfigSection.of(merged, "aitta.security").string("quota-file");
-        return read(quotaFile.isEmpty() ? merged : merged.withFallback(QuotaFile.read(LocalPaths.of(quotaFile))));
+        return read(merged);
     }
 
     static Settings read(Config merged) {

@@ -44,6 +44,8 @@ import org.jspecify.annotations.Nullable;
  * for a partition that is down. Not thread-safe.
  */
 final class TurnRunner {
+    /** The limit for the changes and the outcomes of an operation with a write session. It is below {@link SizeLimits#ENTRY}. */
+    private static final int MAX_ENTRY_BYTES = 512 << 20;
 
     /**
      * How long operations wait for a partition that is down, which covers its election of a primary. After that they
@@ -314,10 +316,8 @@ final class TurnRunner {
             }
         }
         // The entry has the outcome twice, for the lane's session and for the client's: see SizeLimits.ENTRY.
-        // The lower limit of cluster version 4 keeps the entry readable for nodes of release 0.4.0.
-        int limit = SizeLimits.MAX_REQUEST_OF_VERSION_4;
-        boolean fits = operation.session() == null || changeBytes + 2L * outcome.length <= 2L * limit;
-        return fits ? null : Rejected.resultsTooLarge(limit / 2).outcome();
+        boolean fits = operation.session() == null || changeBytes + 2L * outcome.length <= MAX_ENTRY_BYTES;
+        return fits ? null : Rejected.resultsTooLarge(MAX_ENTRY_BYTES / 4).outcome();
     }
 
     /** Releases the memory of the entry and of the rows. */

@@ -4,7 +4,6 @@ import com.google.common.base.Ascii;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.kv.rows.KeySpan;
@@ -236,10 +235,8 @@ public final class Operations {
     /** Whether an operation is a Redis transaction or script whose superseded changes may be left out of the log. */
     static boolean logsNetEffect(Operation operation) {
         var request = operation.getRedis();
-        return (request.getTransaction()
-                        || request.getCommandsCount() == 1
-                                && request.getCommands(0).hasScript())
-                && Feature.NET_EFFECTS.isEnabledAt(request.getTable().getClusterVersion());
+        return request.getTransaction()
+                || request.getCommandsCount() == 1 && request.getCommands(0).hasScript();
     }
 
     /** The keys that an operation declares, without the watched ones. */

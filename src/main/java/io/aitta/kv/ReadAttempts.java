@@ -1,7 +1,6 @@
 package io.aitta.kv;
 
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
 import io.aitta.kv.redis.scripts.ScriptCall;
 import io.aitta.kv.rows.RowReader;
@@ -44,8 +43,7 @@ public final class ReadAttempts {
 
     /** Whether a complete request is a script or a transaction that may turn out to be a read. */
     public static boolean isPossible(RedisRequest request) {
-        if (!request.getTransaction() && !request.getCommands(0).hasScript()
-                || !Feature.READ_ATTEMPTS.isEnabledAt(request.getTable().getClusterVersion())) {
+        if (!request.getTransaction() && !request.getCommands(0).hasScript()) {
             return false;
         }
         for (var watched : request.getWatchedList()) {

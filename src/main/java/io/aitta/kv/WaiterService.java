@@ -2,7 +2,6 @@ package io.aitta.kv;
 
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Blocking;
@@ -289,9 +288,7 @@ final class WaiterService {
      */
     private boolean ignoresKey(Waiters.Waiter waiter, EntryBuilder entry) {
         var blocking = waiter.blocking();
-        var request = waiter.operation().getRedis();
-        if (blocking.type() == ValueType.VALUE_TYPE_STREAM && blocking.group().isPresent()
-                || !Feature.REDIS_EDGE_CASES.isEnabledAt(request.getTable().getClusterVersion())) {
+        if (blocking.type() == ValueType.VALUE_TYPE_STREAM && blocking.group().isPresent()) {
             return false;
         }
         return !inspect("type", waiters.nextKey(), waiter.operation(), entry)

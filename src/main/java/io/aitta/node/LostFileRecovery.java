@@ -6,7 +6,6 @@ import com.google.common.collect.Iterables;
 import com.google.common.util.concurrent.RateLimiter;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.common.Feature;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import io.aitta.config.FileDescriptorLimit;
@@ -29,7 +28,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -81,9 +79,6 @@ final class LostFileRecovery implements AutoCloseable {
     /** The segments' index files, which need no copy because the restart writes them again. */
     private final LiveFiles indexes;
 
-    /** Supplies the cluster version that is on disk. */
-    private volatile IntSupplier clusterVersion = () -> 0;
-
     private volatile String noticeText = "";
 
     /** Describes the last loss that a check has found; empty if there was none, or if the files are restored. */
@@ -128,7 +123,6 @@ final class LostFileRecovery implements AutoCloseable {
 
     /** Checks the files now, and from then on with a dedicated thread, which may hang with the disk. */
     void start(ClusterLink link) {
-        clusterVersion = () -> link.view().onDisk().clusterVersion();
         check(link.monitor());
         var thread = new Thread(
                 () -> {
@@ -152,7 +146,6 @@ final class LostFileRecovery implements AutoCloseable {
         }
         try {
             if (findLost(false).isEmpty()) {
-                renameSegments();
                 noticeText = Files.exists(notice) ? Files.readString(notice).strip() : "";
             } else if (!base.lifecycle().isStopping()) {
                 onLoss(health);
@@ -179,16 +172,6 @@ final class LostFileRecovery implements AutoCloseable {
             lastLoss = Optional.of(describe(lost));
         }
         return lost;
-    }
-
-    /** Only call this after a check without a loss: the rename of a replaced segment would hide the replacement. */
-    @GuardedBy("this")
-    private void renameSegments() throws IOException {
-        if (Feature.SEGMENT_SUFFIX.isEnabledAt(clusterVersion.getAsInt())
-                && base.storage().journal().renameSegments()) {
-            // Pin the segments under their new names.
-            findLost(false);
-        }
     }
 
     @GuardedBy("this")
@@ -224,9 +207,7 @@ final class LostFileRecovery implements AutoCloseable {
                 journal;
                 indexes) {
             try {
-                if (findLostUntilStable().isEmpty()) {
-                    renameSegments();
-                }
+                findLostUntilStable();
             } catch (IOException | RuntimeException e) {
                 LOG.warn("The node's files cannot be checked", e);
             }

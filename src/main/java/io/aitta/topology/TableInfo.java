@@ -9,7 +9,6 @@ import io.aitta.proto.record.v1.TableRecord;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
-import io.aitta.proto.v1.TableMerge;
 import io.aitta.proto.v1.TableOptions;
 import java.util.Collection;
 import java.util.List;
@@ -193,25 +192,6 @@ public final class TableInfo extends RecordView<TableRecord> {
                 .setRedisMode(RedisMode.REDIS_MODE_CLUSTER)
                 .build();
         return (isCluster ? withOptions(cluster) : this).withSharded(false);
-    }
-
-    public TableInfo withMerge(TableMerge merge) {
-        return with(table -> table.setMerge(merge));
-    }
-
-    public TableInfo withoutMerge() {
-        return with(Table.Builder::clearMerge);
-    }
-
-    /**
-     * Returns the table of one partition with which a merge replaces this one. It begins in a recovery epoch that no group
-     * of this table has reached, so its versions and fencing tokens are above all that were issued under its name.
-     */
-    public TableInfo merged(Epoch created) {
-        return withManualSplits().afterReplacedCoordinator().with(table -> table.setCreatedEpoch(created.value())
-                .setPartitions(1)
-                .clearPartitionsWanted()
-                .setInitialRecoveries(table.getRecoveries()));
     }
 
     /** Whether a load has created this generation. */

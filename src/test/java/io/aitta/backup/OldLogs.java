@@ -67,7 +67,7 @@ final class OldLogs {
 
     private static byte[] headerWithout(byte[] compressed, List<String> fields) {
         try {
-            JsonNode header = JSON.readTree(BackupFormat.SEGMENTED.decompress(compressed, Integer.MAX_VALUE));
+            JsonNode header = JSON.readTree(BackupFormat.decompress(compressed, Integer.MAX_VALUE));
             remove(header, fields);
             return BackupFormat.compress(JSON.writeValueAsBytes(header));
         } catch (IOException e) {

@@ -106,7 +106,7 @@ class PlantedFilesTest extends BackupFixture {
             byte[] frame = ByteBuffer.allocate(12).putInt(length).array();
             assertThatThrownBy(() -> EventFrames.read(new ByteArrayInputStream(frame)))
                     .isInstanceOf(IOException.class);
-            assertThatThrownBy(() -> BackupFormat.SEGMENTED.decompress(frame, Integer.MAX_VALUE))
+            assertThatThrownBy(() -> BackupFormat.decompress(frame, Integer.MAX_VALUE))
                     .hasMessage("its length is invalid");
         }
     }

@@ -279,7 +279,7 @@ class RestoreResumeTest {
         try (var world = new BackupWorld(temporary)) {
             var target = new SimulatedTarget();
             target.clusterVersion = 4;
-            assertThatThrownBy(restore(world, target, false)::run).hasMessageContainingAll("upgrade finalize", "0.4.0");
+            assertThatThrownBy(restore(world, target, false)::run).hasMessageContainingAll("upgrade finalize", "0.5.0");
         }
     }
 

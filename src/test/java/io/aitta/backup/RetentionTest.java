@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,18 +23,19 @@ class RetentionTest {
     private Path root;
 
     private Manifest newest;
+    private int lastNumber;
 
-    /** @param bases for each partition, the backup on which it is based; 0 for none */
-    private void backUp(Scope scope, int... bases) throws IOException {
-        int number = newest == null ? 1 : newest.number() + 1;
-        var files = IntStream.of(bases)
-                .mapToObj(base ->
-                        new PartitionFile(0, SlotRange.ALL, Map.of(), base, 0, 0, 0, 0, 0, 0, 0, "0", List.of()))
-                .toList();
+    private void backUp(Scope scope) throws IOException {
+        int number = ++lastNumber;
+        var files = List.of(new PartitionFile(0, SlotRange.ALL, 0, 0, 0, 0, 0, 0, "0", List.of()));
         var table = new TableBackup("t", 1, true, 1, Map.of(), TableOptions.getDefaultInstance(), files, List.of());
         newest = new Manifest(
                 number, beginRun(number), "cluster", 0, 0, scope, List.of(table), Optional.empty(), Optional.empty());
         BackupRepository.in(root).complete(newest);
+    }
+
+    private void increment(Scope scope, int base) throws IOException {
+        BackupRepository.in(root).complete(new Increment(++lastNumber, 0, scope, base, 0, 0, 0, List.of(), List.of()));
     }
 
     private String beginRun(int number) throws IOException {
@@ -49,36 +49,33 @@ class RetentionTest {
     }
 
     @Test
-    void aBackupIsKeptWhileAnyPartitionOfARetainedBackupNeedsIt() throws IOException {
-        backUp(Scope.CLUSTER, 0, 0);
-        backUp(Scope.CLUSTER, 0, 0);
-        backUp(Scope.CLUSTER, 2, 0);
-        backUp(Scope.CLUSTER, 0, 3);
+    void aBackupIsKeptWhileARetainedBackupNeedsIt() throws IOException {
+        backUp(Scope.CLUSTER);
+        backUp(Scope.CLUSTER);
+        increment(Scope.CLUSTER, 2);
+        backUp(Scope.CLUSTER);
         assertThat(deletedToKeep(5)).isEmpty();
-        assertThat(deletedToKeep(1)).containsExactly(1);
-        backUp(Scope.CLUSTER, 0, 0);
-        assertThat(deletedToKeep(2)).isEmpty();
-        assertThat(deletedToKeep(1)).containsExactly(2, 3, 4);
-        assertThat(root.toFile().list()).containsExactlyInAnyOrder("000005.json", newest.directory());
+        assertThat(deletedToKeep(2)).containsExactly(1);
+        assertThat(deletedToKeep(1)).containsExactly(2, 3);
+        assertThat(root.toFile().list()).containsExactlyInAnyOrder("000004.json", newest.directory());
     }
 
     @Test
     void tableBackupsDoNotDisplaceClusterBackups() throws IOException {
-        backUp(Scope.of("t"), 0);
-        backUp(Scope.CLUSTER, 1);
-        backUp(Scope.of("t"), 2);
-        backUp(Scope.of("t"), 0);
-        assertThat(deletedToKeep(1)).containsExactly(3);
+        backUp(Scope.CLUSTER);
+        backUp(Scope.of("t"));
+        backUp(Scope.of("t"));
+        assertThat(deletedToKeep(1)).containsExactly(2);
     }
 
     @Test
     void anUnreadableManifestProtectsAllOlderBackupsUntilItIsOldItself() throws IOException {
-        backUp(Scope.CLUSTER, 0);
-        backUp(Scope.CLUSTER, 0);
-        backUp(Scope.CLUSTER, 0);
+        backUp(Scope.CLUSTER);
+        backUp(Scope.CLUSTER);
+        backUp(Scope.CLUSTER);
         Path directory = root.resolve(newest.directory());
         Files.writeString(root.resolve("000003.json"), "corrupt");
-        backUp(Scope.CLUSTER, 0);
+        backUp(Scope.CLUSTER);
         assertThat(deletedToKeep(2)).isEmpty();
         assertThat(directory).exists();
         assertThat(deletedToKeep(1)).containsExactly(1, 2, 3);
@@ -86,9 +83,20 @@ class RetentionTest {
     }
 
     @Test
+    void aBackupThatOnlyAnOlderReleaseReadsIsNeverDeleted() throws IOException {
+        backUp(Scope.CLUSTER);
+        Path directory = root.resolve(newest.directory());
+        Path manifest = Files.writeString(root.resolve("000001.json"), "{\"format\":4}");
+        backUp(Scope.CLUSTER);
+        backUp(Scope.CLUSTER);
+        assertThat(deletedToKeep(1)).containsExactly(2);
+        assertThat(List.of(manifest, directory)).allMatch(Files::exists);
+    }
+
+    @Test
     void onlyRunsThatCanNoLongerCompleteAreRemoved() throws IOException {
         String failed = beginRun(1);
-        backUp(Scope.CLUSTER, 0);
+        backUp(Scope.CLUSTER);
         String running = beginRun(2);
         Files.createDirectory(root.resolve("000001-of-a-user"));
         Retention.apply(BackupRepository.in(root), newest, OptionalInt.empty());

@@ -253,7 +253,7 @@ class SegmentedBackupTest extends BackupFixture {
             }
         };
         var files = backUp(source, SMALL_SEGMENT_BYTES).tables().get(0).files();
-        assertThat(files).hasSize(2).allMatch(PartitionFile::holdsAllData);
+        assertThat(files).hasSize(2);
         assertThat(restored(temporary)).isEqualTo(redis.content());
     }
 

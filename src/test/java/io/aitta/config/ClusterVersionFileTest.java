@@ -26,27 +26,34 @@ class ClusterVersionFileTest {
     }
 
     @Test
-    void aDirectoryOfVersionThreeIsRejectedWithAdviceBeforeAnythingIsWritten() throws IOException {
-        ClusterVersionFile.raise(dir, 3);
+    void aDirectoryOfVersionFourIsRejectedWithAdviceBeforeAnythingIsWritten() throws IOException {
+        ClusterVersionFile.raise(dir, 4);
         assertThatThrownBy(() -> DataDirectory.open(dir, Optional.empty()))
                 .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("too new for the data directory " + dir + ", which has cluster version 3")
-                .hasMessageContaining("Finalize the upgrade with release 0.4.0 first")
+                .hasMessageContaining("too new for the data directory " + dir + ", which has cluster version 4")
+                .hasMessageContaining("Finalize the upgrade with release 0.5.0 first")
                 .hasMessageContaining("'aitta upgrade finalize'");
         assertThat(dir.toFile().list()).containsExactly("cluster-version");
-        assertThat(dir.resolve("cluster-version")).hasContent("3");
+        assertThat(dir.resolve("cluster-version")).hasContent("4");
+    }
+
+    @Test
+    void aStillOlderDirectoryMustGoThroughEachRelease() throws IOException {
+        ClusterVersionFile.raise(dir, 3);
+        assertThatThrownBy(() -> DataDirectory.open(dir, Optional.empty()))
+                .hasMessageContaining("one release at a time up to 0.5.0");
     }
 
     @Test
     void theCachedTopologyDecidesOnlyIfTheFileIsMissing() throws IOException {
         ClusterVersionFile.requireSupportedIfMissing(dir, Optional::empty);
         ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(Release.CURRENT.minVersion()));
-        assertThatThrownBy(() -> ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(3)))
-                .hasMessageContaining("Finalize the upgrade with release 0.4.0 first");
+        assertThatThrownBy(() -> ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(4)))
+                .hasMessageContaining("Finalize the upgrade with release 0.5.0 first");
 
         // A node crashed after it had raised the file, and before it had cached the finalized topology.
         ClusterVersionFile.raise(dir, Release.CURRENT.minVersion());
-        ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(3));
+        ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(4));
     }
 
     @Test

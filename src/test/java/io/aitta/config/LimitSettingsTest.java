@@ -34,12 +34,6 @@ class LimitSettingsTest {
         "4608, 'request-bytes = 256 MiB, memory = 100 MiB', 16, 16, 256"
     })
     void aValueMayHave64MiBWhereTheHeapAllowsIt(int heap, String setting, int value, int name, int request) {
-        assertThat(sizes(read(heap, setting).at(5))).containsExactly(value, name, request);
-    }
-
-    @ParameterizedTest
-    @CsvSource({"'', 16, 144", "value-bytes = 64 MiB, 64, 256", "value-bytes = 256 MiB, 16, 256"})
-    void untilTheUpgradeIsFinalizedTheLimitsSuitThePreviousRelease(String setting, int value, int request) {
-        assertThat(sizes(read(4608, setting).at(4))).containsExactly(value, value, request);
+        assertThat(sizes(read(heap, setting))).containsExactly(value, name, request);
     }
 }

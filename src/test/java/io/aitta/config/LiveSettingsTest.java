@@ -3,7 +3,6 @@ package io.aitta.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.config.QuotaSettings.Limit;
 import io.aitta.proto.v1.SettingValue;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -119,22 +118,5 @@ class LiveSettingsTest {
 
         assertThat(LogLevelSettings.read(live.current()).levels())
                 .isEqualTo(Map.of("a", "WARN", "a.b", "OFF", "c.d", "OFF"));
-    }
-
-    @Test
-    void theQuotaFileOfTheLastReleaseKeepsItsMeaning() throws IOException {
-        var quotas = dir.resolve("quotas");
-        var keys = Map.of("aitta.security.quota-file", quotas.toString());
-        Files.writeString(quotas, "# tables\nlogs.audit - -\nlogs.* 5 1KiB\nlogs.hidden 9 -\n");
-        var live = TestSettings.live(keys);
-
-        assertThat(QuotaSettings.read(live.current()).tables())
-                .isEqualTo(Map.of("logs.audit", new Limit(0, 0), "logs.*", new Limit(5, 1_024)));
-        assertThat(shown(live, "aitta.quota.table.logs.*").getOrigin()).isEqualTo(quotas + ":3");
-        for (String line : new String[] {"orders 1", "orders 0 -", "orders x -", "or*ers 1 1", "orders - -1"}) {
-            Files.writeString(quotas, "\n" + line);
-            assertThatThrownBy(() -> QuotaSettings.read(TestSettings.with(keys)))
-                    .hasMessageContaining(quotas + ":2");
-        }
     }
 }

@@ -92,10 +92,8 @@ class SettingsTest {
     }
 
     @Test
-    void aSettingThatABudgetOfTheNodeHasReplacedDoesNotStopAnUpgrade() {
-        Path file = file("aitta.replication { resident-bytes = 1 MiB, queued-write-bytes = 8 MiB, keep-bytes = 1 GiB,"
-                + " catch-up-bytes = 1 GiB }\naitta.grpc.port = 7");
-        assertThat(Settings.load(with(file)).grpc().port()).isEqualTo(7);
+    void theFormerQuotaFileIsRejectedWithItsReplacement() {
+        rejected(overriding("aitta.security.quota-file", "quotas"), "no longer exists", "aitta.quota.table");
     }
 
     @Test

@@ -4,7 +4,6 @@ import static io.aitta.kv.Commands.command;
 import static io.aitta.kv.Commands.script;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.Release;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisRequest;
@@ -50,15 +49,5 @@ class DeclinedAttemptsTest {
             assertThat(outcome.hasAttempt()).as(call).isFalse();
             assertThat(outcome.getDeclineMayRecur()).as(call).isTrue();
         }
-    }
-
-    @Test
-    void noAttemptIsSentBeforeTheUpgradeIsFinalized() {
-        var request = Commands.request(script("return 1"));
-        var older = request.toBuilder();
-        older.getTableBuilder().setClusterVersion(Release.CURRENT.minVersion());
-
-        assertThat(ReadAttempts.isPossible(request)).isTrue();
-        assertThat(ReadAttempts.isPossible(older.build())).isFalse();
     }
 }

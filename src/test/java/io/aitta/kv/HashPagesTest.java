@@ -89,12 +89,4 @@ class HashPagesTest {
 
         assertThat(redis.call("hscan lost " + cursor)).isEqualTo("-ERR invalid cursor");
     }
-
-    @Test
-    void anUpgradeThatIsNotFinalizedReturnsAllFields() {
-        fill("old");
-        redis.table.setClusterVersion(4);
-
-        assertThat(redis.list("hscan old 0 count 10 novalues")).containsExactly("0", names);
-    }
 }

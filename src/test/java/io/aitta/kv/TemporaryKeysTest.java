@@ -2,7 +2,6 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.Feature;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Change;
@@ -10,6 +9,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -25,9 +25,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A transaction or script logs its net effect, and the keyspace events of everything else. */
 class TemporaryKeysTest {
     private static final int SMALL_ENTRY_BYTES = 500;
-
-    /** The last cluster version without {@link Feature#NET_EFFECTS}. */
-    private static final int OLD_VERSION = 4;
 
     private final MemoryState state = filled();
 
@@ -60,12 +57,6 @@ class TemporaryKeysTest {
 
     private Outcome run(RedisRequest request) {
         return state.apply(1, Commands.write(request)).get(0);
-    }
-
-    private static RedisRequest beforeUpgrade(RedisRequest request) {
-        return request.toBuilder()
-                .setTable(request.getTable().toBuilder().setClusterVersion(OLD_VERSION))
-                .build();
     }
 
     /** All rows but the expiry index, which may have stale entries. */
@@ -151,14 +142,7 @@ class TemporaryKeysTest {
     }
 
     @Test
-    void anUpgradeThatIsNotFinalizedLogsEverything() {
-        run(beforeUpgrade(multi("zunionstore t 1 z; del t")));
-
-        assertThat(state.changes.get(0).getFieldsCount()).isGreaterThan(600);
-    }
-
-    @Test
-    void theNetEffectHasTheSameRepliesRowsAndEventsAsAllChanges() {
+    void theNetEffectHasTheSameRepliesKeysAndEventsAsSingleCommands() {
         var templates = List.of(
                 "zunionstore $ 2 z $",
                 "zinterstore $ 2 z s",
@@ -188,6 +172,7 @@ class TemporaryKeysTest {
                 "bitop not $ b",
                 "append $ x",
                 "xadd $ * f v");
+        var reads = List.of("dump k0", "pttl k0", "dump k1", "pttl k1", "dump t");
         var random = new Random(1);
         var control = filled();
         state.announcesExpired = true;
@@ -203,13 +188,27 @@ class TemporaryKeysTest {
             if (nowMillis == 200) {
                 Collections.addAll(lines, "zunionstore t 1 z", "flushdb", "zadd t 1 a", "zrange t 0 -1");
             }
-            var request = multi(String.join("; ", lines));
 
-            assertThat(state.apply(nowMillis, Commands.write(request)))
+            var replies = state.apply(nowMillis, Commands.write(multi(String.join("; ", lines))));
+
+            assertThat(replies.get(0).getRedis().getElementsList())
                     .as("%s", lines)
-                    .isEqualTo(control.apply(nowMillis, Commands.write(beforeUpgrade(request))));
-            assertThat(contentOf(state)).as("%s", lines).isEqualTo(contentOf(control));
+                    .isEqualTo(runEach(control, nowMillis, lines));
             assertThat(eventsOf(state)).as("%s", lines).isEqualTo(eventsOf(control));
+            assertThat(state.fields().keySet())
+                    .as("%s", lines)
+                    .isEqualTo(control.fields().keySet());
+            assertThat(runEach(state, nowMillis, reads)).as("%s", lines).isEqualTo(runEach(control, nowMillis, reads));
         }
+    }
+
+    /** Runs the commands as separate operations, each of which logs all its changes. */
+    private static List<RedisReply> runEach(MemoryState state, long nowMillis, List<String> lines) {
+        var operations = lines.stream()
+                .map(line -> Commands.write(Commands.request(command(line))))
+                .toList();
+        return state.apply(nowMillis, operations).stream()
+                .map(Outcome::getRedis)
+                .toList();
     }
 }

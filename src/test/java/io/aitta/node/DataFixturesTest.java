@@ -172,8 +172,7 @@ class DataFixturesTest {
             "MGET " + join(40, i -> "k" + i));
 
     /**
-     * The releases whose fixtures are not of cluster version 3. Their incremental backups have a format of their own,
-     * which is no longer restored.
+     * The releases whose fixtures are not of cluster version 3. Their backups have formats that are no longer restored.
      */
     private static final List<String> BEFORE_VERSION_3 = List.of("0.1.0", "0.2.0");
 
@@ -206,21 +205,44 @@ class DataFixturesTest {
     }
 
     @ParameterizedTest
-    @MethodSource("io.aitta.ReleaseFixtures#all")
+    @ValueSource(strings = {"0.1.0", "0.2.0"})
+    void aBackupInAnOldFormatIsRejectedUnchangedWithAdviceThatWorks(String name) throws IOException {
+        Path release = ReleaseFixtures.of(name);
+        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
+        var before = contentOf(backup);
+        try (var node = start(dir, dir.resolve("data"))) {
+            var rejected = new Shell(node.endpoint())
+                    .runLine("--timeout 2m --token-file " + dir.resolve("token") + " restore " + backup);
+            assertThat(rejected.status()).isEqualTo(3);
+            assertThat(contentOf(backup)).isEqualTo(before);
+            if (name.equals("0.1.0")) {
+                assertThat(rejected.err()).contains("'aitta restore' of release 0.5.0");
+            } else {
+                assertThat(rejected.err()).contains("incremental backup of release 0.2.0", "--until NUMBER");
+                run(dir, node, "restore " + backup + " --until 1");
+                send(
+                        node,
+                        LATER_WRITES.stream()
+                                .filter(write -> !write.contains("IDMP"))
+                                .toList());
+                hasTheDataOf(release, node);
+            }
+        }
+    }
+
+    static List<Path> sinceVersion3() throws IOException {
+        return ReleaseFixtures.all().stream()
+                .filter(release -> !isBeforeVersion3(release))
+                .toList();
+    }
+
+    @ParameterizedTest
+    @MethodSource("sinceVersion3")
     void theBackupIsRestored(Path release) throws IOException {
         Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
         try (var node = start(dir, dir.resolve("data"))) {
             run(dir, node, "backup verify " + backup);
-            if (!isBeforeVersion3(release)) {
-                run(dir, node, "restore " + backup);
-            } else {
-                var rejected = new Shell(node.endpoint())
-                        .runLine("--timeout 2m --token-file " + dir.resolve("token") + " restore " + backup);
-                assertThat(rejected.status()).isEqualTo(3);
-                assertThat(rejected.err()).contains("'aitta restore' of release 0.2.0", "--until 1 restores the full");
-                run(dir, node, "restore " + backup + " --until 1");
-                send(node, laterWritesOf(release));
-            }
+            run(dir, node, "restore " + backup);
             hasTheDataOf(release, node);
         }
     }
@@ -237,7 +259,9 @@ class DataFixturesTest {
             assertThat(fingerprintsInNewBackup(node, "new")).isNotEmpty().doesNotContain(Fingerprint.UNKNOWN);
         }
         try (var repository = BackupRepository.in(backup)) {
-            assertThat(repository.catalog().backups()).hasSize(4).last().matches(last -> !last.holdsAllData());
+            assertThat(repository.catalog().backups())
+                    .last()
+                    .matches(last -> last.number() == 4 && !last.holdsAllData());
         }
         try (var node = start(dir, dir.resolve("restored"))) {
             run(dir, node, "restore " + backup);
@@ -257,28 +281,21 @@ class DataFixturesTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aDirectoryOfClusterVersionThreeIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
-        Path data = unzip(ReleaseFixtures.of("0.3.0").resolve("data.zip"), dir.resolve("data"));
+    void aDirectoryOfClusterVersionFourIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
+        Path data = unzip(ReleaseFixtures.of("0.4.0").resolve("data.zip"), dir.resolve("data"));
         if (!hasVersionFile) {
             Files.delete(data.resolve("cluster-version"));
         }
         var before = contentOf(data);
         assertThatThrownBy(() -> start(dir, data).close())
                 .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("has cluster version 3")
-                .hasMessageContaining("Finalize the upgrade with release 0.4.0 first");
+                .hasMessageContaining("has cluster version 4")
+                .hasMessageContaining("Finalize the upgrade with release 0.5.0 first");
         assertThat(contentOf(data)).isEqualTo(before);
     }
 
     private static boolean isBeforeVersion3(Path release) {
         return BEFORE_VERSION_3.contains(release.getFileName().toString());
-    }
-
-    /** The later writes that have changed something. Release 0.1.0 has no arrays. */
-    private static List<String> laterWritesOf(Path release) {
-        return LATER_WRITES.stream()
-                .filter(write -> !write.contains("IDMP") && !(write.startsWith("ARSET") && release.endsWith("0.1.0")))
-                .toList();
     }
 
     private static Path supportedDataOf(Path release) {

@@ -102,7 +102,7 @@ class NodeStorageTest {
                         .drop("dropped")
                         .toCompletableFuture()
                         .join();
-                var segment = dir.resolve("journal/segments/0000000000000001.log");
+                var segment = dir.resolve("journal/segments/0000000000000001.seg");
                 assertThat(segment).exists();
                 storage.store().close();
                 var compactor = new LowSpaceCompactor(storage, 0);

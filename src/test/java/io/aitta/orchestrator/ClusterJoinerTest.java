@@ -147,11 +147,11 @@ class ClusterJoinerTest {
     void aNewNodeDoesNotJoinAClusterOfAnUnsupportedVersion() {
         var joiner = start(List.of("127.0.0.1:2"), Optional.empty());
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 3, 4, true, List.of(), false));
+                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 4, 4, true, List.of(), false));
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()
-                .contains("too new for the cluster, which has cluster version 3", "with release 0.4.0 first");
+                .contains("too new for the cluster, which has cluster version 4", "with release 0.5.0 first");
         assertThat(found).isNotDone();
     }
 

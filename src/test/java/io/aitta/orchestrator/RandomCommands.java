@@ -1,7 +1,6 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.Message;
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -132,7 +131,7 @@ final class RandomCommands {
                                 .setLocation("/backups")
                                 .setStartedMillis(random.nextInt(1_000))
                                 .build();
-            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 5 : 1 + random.nextInt(6));
+            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 6 : 1 + random.nextInt(7));
             case 18 -> AdminRequests.place(random.nextBoolean() ? "a" : "b", Map.of("b", random.nextInt(2)));
             case 19 -> AdminRequests.moveToRegion(random.nextBoolean() ? "a" : "b");
             case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
@@ -145,9 +144,6 @@ final class RandomCommands {
     }
 
     private Message load() {
-        if (!Feature.LOADS.isEnabledAt(topology.clusterVersion())) {
-            return AdminRequests.finalizeUpgrade(5);
-        }
         String name = table();
         var command = LoadCommand.newBuilder().setTable(name);
         var load = topology.load(name).orElse(null);
@@ -226,7 +222,7 @@ final class RandomCommands {
         String name = "n" + random.nextInt(9);
         return NodeInfo.unregistered(
                         new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4))
-                .withRelease(new Release("r", 4, random.nextInt(8) == 0 ? 4 : 5));
+                .withRelease(new Release("r", 5, random.nextInt(8) == 0 ? 5 : 6));
     }
 
     private NodeId node() {

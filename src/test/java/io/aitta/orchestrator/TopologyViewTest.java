@@ -23,11 +23,11 @@ class TopologyViewTest {
     }
 
     @Test
-    void aTopologyOfVersionThreeIsReportedWithAdviceAndNotUsed() {
-        view.offer(at(1, "c").toBuilder().setClusterVersion(3).build());
+    void aTopologyOfVersionFourIsReportedWithAdviceAndNotUsed() {
+        view.offer(at(1, "c").toBuilder().setClusterVersion(4).build());
         assertThat(view.current()).isSameAs(Topology.EMPTY);
         assertThat(view.whenUnsupported().toCompletableFuture().getNow(""))
-                .contains("too new for the cluster", "with release 0.4.0 first", "'aitta upgrade finalize'");
+                .contains("too new for the cluster", "with release 0.5.0 first", "'aitta upgrade finalize'");
     }
 
     @Test

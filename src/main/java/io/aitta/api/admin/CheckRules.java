@@ -26,6 +26,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.health.Fault;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.proto.record.v1.NodeReport;
@@ -710,12 +711,7 @@ final class CheckRules {
         boolean hasIndexes =
                 IndexChecks.hasIndexes(table.name(), cluster.reports().nodes().values());
         if (table.message().hasMerge()) {
-            add(
-                            CHECK_VERDICT_CRITICAL,
-                            CHECK_KIND_SPLIT,
-                            "table " + table.name()
-                                    + " is paused for a merge, and rejects reads and writes. If 'aitta table merge'"
-                                    + " is no longer running, repeat it with release 0.4.0")
+            add(CHECK_VERDICT_CRITICAL, CHECK_KIND_SPLIT, Release.unfinishedMerge(table.name()))
                     .setTable(table.name());
         }
         if (table.awaitsSplits()) {

@@ -3,7 +3,6 @@ package io.aitta.api.keys;
 import com.google.common.base.Enums;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.RedisException;
@@ -32,12 +31,6 @@ final class CollectionEntries {
      */
     static Operation.Builder operation(KeyValue entry, int index, long timeToLiveMillis, TableSettings table) {
         var collection = entry.getCollection();
-        if (!Feature.COLLECTIONS_IN_MULTI_SET.isEnabledAt(table.getClusterVersion())) {
-            throw invalid(
-                    ErrorReason.UPGRADE_NOT_FINALIZED,
-                    index,
-                    Feature.COLLECTIONS_IN_MULTI_SET.notEnabled("'collection'"));
-        }
         if (!entry.getValue().isEmpty()) {
             throw invalid(ErrorReason.MALFORMED_REQUEST, index, "an entry has a value or a collection, not both");
         }

@@ -43,7 +43,7 @@ public record RequestValidator(LimitSettings limits) {
         return TableSettings.newBuilder()
                 .setDefaultTimeToLiveMillis(table.defaultTimeToLiveMillis())
                 .setMaxValueBytes(maxValueBytes(table))
-                .setMaxRequestBytes(limits.at(table.clusterVersion()).requestBytes())
+                .setMaxRequestBytes(limits.requestBytes())
                 .setSharded(table.isSharded())
                 .setClusterVersion(table.clusterVersion())
                 .build();
@@ -51,7 +51,7 @@ public record RequestValidator(LimitSettings limits) {
 
     void value(ByteString value, String field, TableRoutes table) {
         atMost(
-                limits.at(table.clusterVersion()).valueBytes(),
+                limits.valueBytes(),
                 value.size(),
                 ErrorReason.VALUE_TOO_LARGE,
                 field,
@@ -169,7 +169,7 @@ public record RequestValidator(LimitSettings limits) {
             throw TableNames.isProtected(name);
         }
         TableRoutes table = routing.table(name);
-        table.requireMergeId(header.getMergeId());
+        table.requireInService(header);
         session(header);
         return table;
     }

@@ -50,7 +50,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         }
         var asWrite = new PartitionRequest.Write<>(
                 target, target.write(encoded), acknowledgement, write.fastOutcome(request), toResponse);
-        if (Operations.onlyReads(operation) && Feature.READ_ATTEMPTS.isEnabledAt(table.clusterVersion())) {
+        if (Operations.onlyReads(operation)) {
             var read = operation.clearSession().build();
             return new PartitionRequest.Attempt<>(
                             target, read, ReadLevel.STRONG, toResponse, () -> asWrite.send(partitions, call))

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.common.Feature;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -57,6 +56,8 @@ final class PartitionReader {
 
     /** A client names at least this cluster version to say that it keeps transactions whole: see backup.proto. */
     private static final int FIRST_VERSION_WITH_TURNS = 3;
+
+    private static final int FIRST_VERSION_WITH_LIST_RUNS = 5;
 
     private final PartitionAccess partitions;
     private final PartitionId partition;
@@ -132,7 +133,7 @@ final class PartitionReader {
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
         this.isOfOneKey = !key.isEmpty();
         this.ignoresTurns = !isOfOneKey && clientVersion < FIRST_VERSION_WITH_TURNS;
-        this.ignoresListRuns = !Feature.LIST_RUNS.isEnabledAt(clientVersion);
+        this.ignoresListRuns = clientVersion < FIRST_VERSION_WITH_LIST_RUNS;
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -205,7 +206,7 @@ final class PartitionReader {
                 throw ApiException.of(
                         ErrorReason.MALFORMED_REQUEST,
                         "the table '" + partition.table() + "' has transactions across partitions, and this client"
-                                + " could copy a part of one. Use the 'aitta' of release 0.3.0 or newer; for another"
+                                + " could copy a part of one. Use the 'aitta' of release 0.5.0 or newer; for another"
                                 + " client, see ReadPartition in backup.proto");
             }
             end.setNewestTurn(page.fence()).setLocked(page.isLocked());

@@ -8,7 +8,7 @@ import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.client.AittaException;
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
+import io.aitta.common.Release;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
 import io.aitta.transfer.load.LoadException;
@@ -147,7 +147,7 @@ public final class Restore {
      * @throws AittaException if the cluster does not accept a request
      */
     public Result run() throws IOException {
-        requireLoads();
+        checkCluster();
         var before = TargetTables.of(target);
         try (var planner = newPlanner()) {
             var plan = planner.plan(table -> {
@@ -164,7 +164,7 @@ public final class Restore {
      * there is no such restore.
      */
     public Result resume() throws IOException {
-        requireLoads();
+        checkCluster();
         var choice = RestoreChoice.find(options, target.tables());
         try (var planner = newPlanner()) {
             var plan = planner.planAgain(choice);
@@ -173,16 +173,14 @@ public final class Restore {
         }
     }
 
-    private void requireLoads() {
+    private void checkCluster() {
         int version = target.topology().getClusterVersion();
-        if (!Feature.LOADS.isEnabledAt(version)) {
-            throw new BackupException(
-                    version == 0
-                            ? "the node has not joined its cluster yet; run 'aitta wait-healthy' first"
-                            : "the cluster has version " + version
-                                    + ", and this command needs version 5. Upgrade all nodes and run"
-                                    + " 'aitta upgrade finalize', or use the 'aitta restore' of release 0.4.0");
+        if (version == 0) {
+            throw new BackupException("the node has not joined its cluster yet; run 'aitta wait-healthy' first");
         }
+        Release.CURRENT.problemAsClientOf(version).ifPresent(problem -> {
+            throw new BackupException(problem);
+        });
     }
 
     private RestorePlanner newPlanner() throws IOException {

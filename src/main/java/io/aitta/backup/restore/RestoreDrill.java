@@ -77,8 +77,7 @@ public final class RestoreDrill {
         var backups = head.map(end -> RestorableRanges.basesOf(end, catalog))
                 .filter(bases -> !bases.isEmpty())
                 .orElse(catalog.manifests());
-        var newestFirst =
-                Lists.reverse(backups).stream().filter(Manifest::holdsAllData).toList();
+        var newestFirst = Lists.reverse(backups);
         if (newestFirst.isEmpty()) {
             return Optional.empty();
         }

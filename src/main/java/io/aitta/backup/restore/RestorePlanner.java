@@ -125,7 +125,6 @@ final class RestorePlanner implements Closeable {
         } catch (BackupException.Corrupt corrupt) {
             throw new BackupException.Corrupt(corrupt.getMessage() + ", so the log cannot be read"
                     + catalog.manifests().stream()
-                            .filter(Manifest::holdsAllData)
                             .reduce((older, newer) -> newer)
                             .map(full -> "; --until " + full.number() + " restores the newest full backup alone")
                             .orElse(""));
@@ -193,8 +192,7 @@ final class RestorePlanner implements Closeable {
         if (catalog.newest() > 0
                 && (options.batch().isPresent() || options.untilMillis().isPresent())) {
             throw new BackupException("'" + repository.location() + "' has no log of changes, so it has no other states"
-                    + " than its backups. Choose one from 'aitta backup list' with --until NUMBER. Release 0.2.0"
-                    + " restores a time between its own incremental backups");
+                    + " than its backups. Choose one from 'aitta backup list' with --until NUMBER");
         }
         Plan plan = numbered(catalog.newest(), checkEarly);
         if (plan.backup().log().isPresent()) {
@@ -354,11 +352,6 @@ final class RestorePlanner implements Closeable {
         rejectIfPartial(backup);
         var tables = new ArrayList<TablePlan>();
         for (TableBackup table : tablesOf(backup)) {
-            if (!table.files().stream().allMatch(Manifest.PartitionFile::holdsAllData)) {
-                throw new BackupException("backup " + backup.number() + " is an incremental backup of release 0.2.0 or"
-                        + " earlier. Restore it with the 'aitta restore' of release 0.2.0, which works with this"
-                        + " cluster" + adviceOfFullBackupBefore(backup));
-            }
             var parts = table.files().stream()
                     .map(file -> new Part(
                             file.slots(),

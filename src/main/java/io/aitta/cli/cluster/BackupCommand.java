@@ -418,8 +418,7 @@ final class BackupCommand extends CommandGroup {
             footerHeading =
                     """
             JSON: {"number","cluster","users","scripts",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
-            "sharded","replicas","events","bytes","files":[{"partition","slots","splits",\
-            "base","after_index","index",\
+            "sharded","replicas","events","bytes","files":[{"partition","slots","index",\
             "timestamp_millis","events","bytes","crc32c","segments":[{"number","changes","events","bytes",\
             "crc32c","digest"}]}]}]}; an incremental backup has "base", "batch" and "tables":[{"name","partitions","events"}]
             """,
@@ -472,7 +471,6 @@ final class BackupCommand extends CommandGroup {
                             + new TextTable<TableBackup>()
                                     .column("TABLE", TableBackup::name)
                                     .column("PARTITIONS", TableBackup::partitions)
-                                    .column("WHOLE", table -> wholeFiles(table.files()))
                                     .column("REPLICAS", TableBackup::replicas)
                                     .column("EVENTS", TableBackup::events)
                                     .column("SIZE", table -> ByteSizes.approximate(table.bytes()))
@@ -505,10 +503,6 @@ final class BackupCommand extends CommandGroup {
         return backup.holdsAllData() ? "whole" : "changes";
     }
 
-    private static long wholeFiles(List<PartitionFile> files) {
-        return files.stream().filter(PartitionFile::holdsAllData).count();
-    }
-
     private static int tablesOf(Backup backup) {
         return backup instanceof Manifest full
                 ? full.tables().size()
@@ -530,7 +524,7 @@ final class BackupCommand extends CommandGroup {
                 .put("number", backup.number())
                 .put("tables", tablesOf(backup))
                 .put("partitions", partitions)
-                .put("whole_partitions", wholeFiles(files))
+                .put("whole_partitions", files.size())
                 .put("events", backup.events())
                 .put("bytes", backup.bytes())
                 .put("started_millis", backup.startedMillis());

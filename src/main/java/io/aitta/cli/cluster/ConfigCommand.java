@@ -48,8 +48,7 @@ final class ConfigCommand extends CommandGroup {
                             ListSettingsRequest.newBuilder().setPrefix(section).build());
             print(list, ShowCommand::text);
             if (!isJson() && list.getSilentNodesCount() > 0) {
-                warn("the settings of " + String.join(", ", list.getSilentNodesList())
-                        + " are missing: no response, or an older release");
+                warn("the settings of " + String.join(", ", list.getSilentNodesList()) + " are missing: no response");
             }
             return ExitStatus.DONE;
         }

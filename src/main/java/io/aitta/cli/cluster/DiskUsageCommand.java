@@ -68,8 +68,7 @@ final class DiskUsageCommand extends AdminCliCommand {
 
     private void warnOfGaps(GetDiskUsageResponse usage) {
         if (usage.getSilentNodesCount() > 0) {
-            warn("the disks of " + String.join(", ", usage.getSilentNodesList())
-                    + " are missing: no response, or an older release");
+            warn("the disks of " + String.join(", ", usage.getSilentNodesList()) + " are missing: no response");
         }
         new TreeMap<>(usage.getUnsampledPartitionsMap())
                 .entrySet().stream()

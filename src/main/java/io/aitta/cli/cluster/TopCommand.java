@@ -74,8 +74,7 @@ final class TopCommand extends AdminCliCommand {
         var top = admin().getTop(request.build());
         print(top, unused -> text(top, order));
         if (!isJson() && top.getSilentNodesCount() > 0) {
-            warn("the requests of " + String.join(", ", top.getSilentNodesList())
-                    + " are missing: no response, or an older release");
+            warn("the requests of " + String.join(", ", top.getSilentNodesList()) + " are missing: no response");
         }
         return ExitStatus.DONE;
     }

@@ -16,7 +16,6 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
-import io.aitta.common.Feature;
 import io.aitta.config.LocalPaths;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
@@ -500,9 +499,7 @@ final class ImportCommand extends CliCommand {
 
         @Override
         public Optional<LiveImport.Loads> loads() {
-            if (asWrites
-                    || !Feature.LOADS.isEnabledAt(
-                            TransferMixin.topologyOf(ImportCommand.this).getClusterVersion())) {
+            if (asWrites) {
                 return Optional.empty();
             }
 

@@ -1,6 +1,5 @@
 package io.aitta.kv.redis;
 
-import io.aitta.common.Feature;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.StringParts;
 import io.aitta.kv.types.StringValue;
@@ -15,9 +14,6 @@ public final class Bitmaps {
         int limit = table.getMaxBitmapBytes() > 0 ? table.getMaxBitmapBytes() : Chunks.MAX_LENGTH;
         if (length > limit) {
             throw RedisException.tooLarge("string", limit);
-        } else if (length > table.getMaxValueBytes() && !areLarge(table)) {
-            throw RedisException.limit(RedisException.tooLarge("string", table.getMaxValueBytes())
-                            .withoutCode() + "; " + Feature.LARGE_BITMAPS.notEnabled("a larger bitmap"));
         }
     }
 
@@ -25,12 +21,8 @@ public final class Bitmaps {
     public static void prepareWrite(TableSettings table, StringValue string, long end) {
         checkLength(table, end);
         int ordinary = Math.min(table.getMaxValueBytes(), StringParts.MAX_WHOLE_BYTES);
-        if (end > Math.max(string.length(), ordinary) && areLarge(table)) {
+        if (end > Math.max(string.length(), ordinary)) {
             string.becomeLargeBitmap();
         }
-    }
-
-    private static boolean areLarge(TableSettings table) {
-        return Feature.LARGE_BITMAPS.isEnabledAt(table.getClusterVersion());
     }
 }

@@ -7,7 +7,6 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rdb.Rdb;
@@ -156,10 +155,6 @@ public final class DumpCommands {
         var key = call.bytes(1);
         long millis = nonNegative(call, 2, "TTL");
         var type = ValueTypes.named(call.text(3)).orElseThrow(RedisException::syntax);
-        if (type == VALUE_TYPE_STRING) {
-            RedisException.requireEnabled(
-                    Feature.LARGE_BITMAPS, call.table().getClusterVersion(), "RESTOREPART of a large string");
-        }
         long offset = nonNegative(call, 4, "offset");
         boolean ifAbsent = call.choice(5, "NX", "REPLACE") == 0;
         boolean isAbsolute = call.word(6).equals("ABSTTL");

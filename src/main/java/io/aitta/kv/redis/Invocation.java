@@ -1,7 +1,6 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
@@ -76,11 +75,6 @@ public final class Invocation extends Arguments {
 
     public TableSettings table() {
         return table;
-    }
-
-    /** Whether {@link Feature#REDIS_EDGE_CASES} is enabled. */
-    public boolean hasEdgeCases() {
-        return Feature.REDIS_EDGE_CASES.isEnabledAt(table.getClusterVersion());
     }
 
     /** The time to live of a new key if the command specifies none, in milliseconds; 0 if such keys never expire. */
@@ -184,9 +178,6 @@ public final class Invocation extends Arguments {
 
     /** Checks the length of the key at a position. The empty key is always missing: only its creation fails. */
     void checkKey(int position) {
-        if (bytes(position).isEmpty() && !hasEdgeCases()) {
-            throw RedisException.emptyKey();
-        }
         limited(position, "key", table.getMaxKeyBytes(), "aitta.limits.key-bytes");
     }
 

@@ -261,9 +261,7 @@ public final class KeyCommands {
         if (database == 0 && call.table().getIsDefault()) {
             return;
         }
-        RedisException.require(
-                call.hasEdgeCases() && database >= 0 && database < NumberedDatabases.TABLES.size(),
-                "DB index is out of range");
+        RedisException.require(database >= 0 && database < NumberedDatabases.TABLES.size(), "DB index is out of range");
         if (!NumberedDatabases.TABLES.get((int) database).equals(call.table().getName())) {
             throw RedisException.limit("COPY cannot write to another database, because each database is a separate"
                     + " table; use DUMP, SELECT and RESTORE");

@@ -2,7 +2,6 @@ package io.aitta.kv.types;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
@@ -28,7 +27,7 @@ import java.util.function.Predicate;
  * <pre>
  * head             the positions are consecutive
  * head tail runs   sparse
- * head tail        sparse, and written before {@link Feature#LIST_RUNS}
+ * head tail        sparse, and written before cluster version 5
  * </pre>
  *
  * The runs of a list in the third form are empty. Each later write extends them from the left, with a bounded effort. An item
@@ -63,8 +62,6 @@ public final class ListValue {
     /** Invariant: the runs have the names of the first {@code runs.size()} items. */
     private final ListRuns runs;
 
-    private final boolean storesRuns;
-
     /** Whether the stored metadata is that of a sparse list. */
     private final boolean wasSparse;
 
@@ -74,17 +71,10 @@ public final class ListValue {
      */
     private boolean hasCutSparseRange;
 
-    /** Opens a list for reading, or for pushing at its ends. */
     public ListValue(Elements rows) {
-        this(rows, false);
-    }
-
-    /** @param mayStoreRuns whether {@link Feature#LIST_RUNS} is enabled */
-    public ListValue(Elements rows, boolean mayStoreRuns) {
         this.rows = rows;
         var metadata = rows.size() > 0 ? rows.metadata() : ByteString.EMPTY;
         runs = new ListRuns(rows, runsIn(metadata));
-        storesRuns = mayStoreRuns || metadata.size() > RUNS_AT;
         wasSparse = metadata.size() > Long.BYTES;
         if (wasSparse) {
             head = position(metadata);
@@ -118,12 +108,12 @@ public final class ListValue {
     /** See {@link Elements#save}. */
     public void save(KeyspaceEvent event) {
         if (size() > 0 && rows.isChanged()) {
-            if (storesRuns && runs.size() < size()) {
+            if (runs.size() < size()) {
                 extendRuns();
             }
             rows.setMetadata(
                     isSparse() || hasCutSparseRange
-                            ? name(head).concat(name(tail)).concat(storesRuns ? runs.save() : ByteString.EMPTY)
+                            ? name(head).concat(name(tail)).concat(runs.save())
                             : name(head));
         }
         rows.save(event);

@@ -210,9 +210,9 @@ final class RequestSender implements Requester {
 
     private void onRejection(PendingRequest.KeyRead read, Rejection rejection) {
         long leftNanos = read.deadlineNanos - clock.nanos();
-        boolean isLocked = rejection.mayBe(RejectionCause.LOCK_WAIT_ENDED);
+        boolean isLocked = rejection.cause() == RejectionCause.LOCK_WAIT_ENDED;
         boolean mayConcernOneKey = isLocked
-                || rejection.mayBe(RejectionCause.STORE_UNREADABLE)
+                || rejection.cause() == RejectionCause.STORE_UNREADABLE
                 || rejection.reason() == ErrorReason.WRONG_PARTITION;
         if (mayConcernOneKey && !read.members.isEmpty() && leftNanos > 0) {
             // One key must not fail the reads of other clients, so send each of the merged reads again by itself.

@@ -101,8 +101,7 @@ public final class PeerCodec {
                 .setFsyncMillis(heartbeat.fsyncMillis());
         heartbeat.reachable().forEach(node -> record.addReachable(node.value()));
         heartbeat.fault().ifPresent(fault -> {
-            // As in release 0.4.0, STOPPING and REPLICA_STUCK are sent as REJOINING, with a field that tells them
-            // apart.
+            // On the wire, STOPPING and REPLICA_STUCK are REJOINING, with a field that tells them apart.
             boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
             var kind = isStopping || !fault.stuck().isEmpty() ? Fault.Kind.REJOINING : fault.kind();
             record.setFaultKind(kind.name()).setFaultMessage(fault.message()).setIsStopping(isStopping);

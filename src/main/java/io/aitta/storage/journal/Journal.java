@@ -240,15 +240,6 @@ public final class Journal implements AutoCloseable {
                 : segments.reader().segments().indexFiles().toList();
     }
 
-    /**
-     * Names existing and future segments {@code *.seg}. Needs {@code Feature.SEGMENT_SUFFIX}. Blocks.
-     *
-     * @return whether any segment had the old name
-     */
-    public boolean renameSegments() throws IOException {
-        return segments != null && segments.reader().segments().rename();
-    }
-
     List<JournalEngine> engines() {
         return segments == null ? List.of(sql) : List.of(segments, sql);
     }

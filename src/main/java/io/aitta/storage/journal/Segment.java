@@ -15,7 +15,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
@@ -72,10 +71,7 @@ final class Segment implements Closeable {
     final long number;
     final int previousLength;
     private final Disk disk;
-
-    /** Changes under this object's lock, which is also held to open or delete the file by its name. */
-    private volatile Path path;
-
+    private final Path path;
     private final byte[] header;
     private final Frames frames;
 
@@ -321,13 +317,9 @@ final class Segment implements Closeable {
                 // The file was closed because the segment has just got its index file. Open it again below.
             }
         }
-        try (var reopened = reopen()) {
+        try (var reopened = disk.open(path, READ)) {
             read(reopened, path, bytes.clear(), offset);
         }
-    }
-
-    private synchronized FileChannel reopen() throws IOException {
-        return disk.open(path, READ);
     }
 
     /** Fills a buffer whose position is 0. */
@@ -362,16 +354,11 @@ final class Segment implements Closeable {
         }
     }
 
-    synchronized Path path() {
+    Path path() {
         return path;
     }
 
-    synchronized void renameTo(Path target) throws IOException {
-        Files.move(path, target, StandardCopyOption.ATOMIC_MOVE);
-        path = target;
-    }
-
-    synchronized void delete() throws IOException {
+    void delete() throws IOException {
         close();
         Files.deleteIfExists(path);
     }

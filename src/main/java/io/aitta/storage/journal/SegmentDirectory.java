@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -22,14 +23,16 @@ final class SegmentDirectory {
 
     private static final String SEGMENT_SUFFIX = ".seg";
 
-    /** The suffix before cluster version 5. Jobs that clean up log files mistake such a segment for one. */
+    /**
+     * Release 0.5.0 creates segments with this suffix until it knows its cluster version, and renames them a moment later.
+     * So a crash can leave one behind. Jobs that clean up log files mistake such a segment for one.
+     */
     private static final String OLD_SEGMENT_SUFFIX = ".log";
 
     private static final String INDEX_SUFFIX = ".index";
 
     final Segment.Disk disk;
     private final Path directory;
-    private volatile boolean usesNewSuffix;
 
     SegmentDirectory(Segment.Disk disk, Path journalDirectory) {
         this.disk = disk;
@@ -51,21 +54,16 @@ final class SegmentDirectory {
 
     /** The file of a segment, with either suffix; if there is none, the path at which to create the segment. */
     Path pathOf(long number) {
-        Path path = newPathOf(number);
+        Path path = pathOf(number, SEGMENT_SUFFIX);
         Path old = pathOf(number, OLD_SEGMENT_SUFFIX);
-        return Files.exists(path) || usesNewSuffix && !Files.exists(old) ? path : old;
+        return Files.exists(path) || !Files.exists(old) ? path : old;
     }
 
-    Path newPathOf(long number) {
-        return pathOf(number, SEGMENT_SUFFIX);
-    }
-
-    static boolean hasOldSuffix(Path segment) {
-        return segment.toString().endsWith(OLD_SEGMENT_SUFFIX);
-    }
-
-    void useNewSuffix() {
-        usesNewSuffix = true;
+    /** Call this before the segments are opened. The renames need no fsync, because {@link #pathOf(long)} finds both names. */
+    private void renameOldSegments() throws IOException {
+        for (long number : numbersOnDisk(OLD_SEGMENT_SUFFIX)) {
+            Files.move(pathOf(number), pathOf(number, SEGMENT_SUFFIX), StandardCopyOption.ATOMIC_MOVE);
+        }
     }
 
     private Path pathOf(long number, String suffix) {
@@ -88,7 +86,11 @@ final class SegmentDirectory {
         if (!Files.exists(path) || !Files.exists(directory)) {
             throw JournalException.missing(Files.exists(path) ? directory : path);
         }
-        return isWritable ? disk.open(path, READ, WRITE) : disk.open(path, READ);
+        if (!isWritable) {
+            return disk.open(path, READ);
+        }
+        renameOldSegments();
+        return disk.open(path, READ, WRITE);
     }
 
     private void create(Path manifestPath) throws IOException {

@@ -7,7 +7,6 @@ import io.aitta.common.Invariant;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -98,22 +97,6 @@ final class SegmentSet implements Closeable {
         segment.liveBytes += change;
         liveBytes += change;
         Invariant.check(segment.liveBytes >= 0, "segment %d has %d live bytes", segment.number, segment.liveBytes);
-    }
-
-    /** See {@link Journal#renameSegments}. The renames need no fsync, because a start accepts both names. */
-    boolean rename() throws IOException {
-        directory.useNewSuffix();
-        var old = bySlot.values().stream()
-                .filter(segment -> SegmentDirectory.hasOldSuffix(segment.path()))
-                .toList();
-        for (var segment : old) {
-            try {
-                segment.renameTo(directory.newPathOf(segment.number));
-            } catch (NoSuchFileException e) {
-                LOG.debug("Segment {} was deleted before it was renamed", segment.number, e);
-            }
-        }
-        return !old.isEmpty();
     }
 
     /** The manifest and the segments. */

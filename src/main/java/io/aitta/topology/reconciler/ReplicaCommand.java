@@ -37,7 +37,7 @@ public sealed interface ReplicaCommand {
      * survivor. It makes itself the whole group, and starts an election. The new recovery epoch is later than that of
      * {@code term}. Data that only other replicas had is lost.
      *
-     * @param survivors is not read, but is part of the message in release 0.4.0
+     * @param survivors is not read, but is part of the message in release 0.5.0
      */
     record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors) implements ReplicaCommand {
         public static Recover of(PartitionId partition, NodeId survivor, Term term) {

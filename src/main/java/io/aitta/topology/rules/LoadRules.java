@@ -1,6 +1,6 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
+import io.aitta.common.Release;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -45,7 +45,6 @@ final class LoadRules {
     }
 
     private static TopologyBuilder apply(Topology topology, LoadCommand command, ByAdmin now) {
-        Validation.requireFeature(topology, Feature.LOADS, "load");
         Validation.checkOrdinaryTableName(command.getTable());
         if (command.hasBegin()) {
             return begin(topology, command, now);
@@ -113,10 +112,7 @@ final class LoadRules {
                 old.map(table -> table.createdEpoch().value()).orElse(0L) != begin.getReplacesEpoch()
                         || begin.getReplacesEpoch() > topology.epoch().value(),
                 "table '" + name + "' was created, dropped or replaced just now; repeat the command");
-        conflictIf(
-                old.filter(table -> table.message().hasMerge()).isPresent(),
-                "table '" + name
-                        + "' is paused for a merge; complete that with the 'aitta table merge' of release 0.4.0");
+        conflictIf(old.filter(table -> table.message().hasMerge()).isPresent(), Release.unfinishedMerge(name));
         TableInfo table = nextGeneration(begin, defined, old);
         checkLimits(topology, table);
         var message = TableLoad.newBuilder()

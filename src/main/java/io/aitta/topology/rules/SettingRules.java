@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ResetSettingRequest;
 import io.aitta.proto.v1.SetSettingRequest;
@@ -27,7 +26,7 @@ final class SettingRules {
     }
 
     private static TopologyBuilder set(Topology topology, SetSettingRequest request) {
-        String key = checkKey(topology, request.getKey());
+        String key = checkKey(request.getKey());
         String value = request.getValue();
         Validation.rejectField(
                 !VALUE.matcher(value).matches(),
@@ -47,14 +46,13 @@ final class SettingRules {
     }
 
     private static TopologyBuilder reset(Topology topology, ResetSettingRequest request) {
-        String key = checkKey(topology, request.getKey());
+        String key = checkKey(request.getKey());
         String before = topology.settings().get(key);
         var next = topology.toBuilder();
         return before == null ? next : next.removeSetting(key).describe("%s was reset from %s", key, before);
     }
 
-    private static String checkKey(Topology topology, String key) {
-        Validation.requireFeature(topology, Feature.CLUSTER_SETTINGS, "config");
+    private static String checkKey(String key) {
         Validation.rejectField(
                 !KEY.matcher(key).matches(),
                 ErrorReason.BAD_OPTION,

@@ -142,11 +142,13 @@ final class TableRules {
                         table.name(), count(table.partitions(), "partition"), count(table.replicas(), "replica"));
     }
 
-    private static TopologyBuilder alter(Topology topology, AlterTableRequest alter, ByAdmin now) {
+    private static TopologyBuilder alter(Topology topology, AlterTableRequest alter) {
         Validation.checkOrdinaryTableName(alter.getName());
-        if (alter.hasMerge()) {
-            return MergeRules.apply(topology, alter, now);
-        }
+        Validation.rejectField(
+                alter.hasMerge(),
+                ErrorReason.BAD_OPTION,
+                "merge",
+                "this cluster merges tables without a backup; use the 'aitta' command of release 0.5.0 or newer");
         Validation.rejectField(
                 alter.getOptions().equals(TableOptions.getDefaultInstance())
                         && !alter.getSharded()

@@ -10,7 +10,7 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
 import io.aitta.common.Backoff;
-import io.aitta.common.Feature;
+import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -91,10 +91,9 @@ final class ImportedTable {
     }
 
     private Access askForAccess() {
-        int version = topology().getClusterVersion();
-        if (!Feature.LOADS.isEnabledAt(version)) {
-            return Access.denied("the cluster version is " + version + ", and a load needs 'aitta upgrade finalize'");
-        }
+        Release.CURRENT.problemAsClientOf(topology().getClusterVersion()).ifPresent(problem -> {
+            throw new LoadException(problem);
+        });
         try {
             var described = loads.describe(name);
             return new Access(described.getLimits(), described.getNowMillis(), Optional.empty());

@@ -58,7 +58,7 @@ public final class LiveImport {
         /** Creates the table if it is missing. */
         AittaTable open(String table);
 
-        /** Empty if the first copy must write each key, as it must before cluster version 5. */
+        /** Empty if the first copy must write each key. */
         Optional<Loads> loads();
 
         /** Reports a key that is missing from the table, or incomplete. */

@@ -32,6 +32,7 @@ import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
+import io.aitta.proto.v1.MergeStep;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.RebalanceRequest;
@@ -193,8 +194,13 @@ class AdminRejectionsTest {
                 no(RevokeUserRequest.newBuilder().setName(Tokens.create()), "BAD_USER", "name", "this is a token"),
                 no(RecordBackupRequest.newBuilder().setStartedMillis(1), "BAD_OPTION", "location", "1 to 1,024"),
                 no(RecordBackupRequest.newBuilder().setLocation("/b"), "BAD_OPTION", "started_millis", "after 1970"),
-                no(SetSettingRequest.newBuilder().setKey("a b"), "UPGRADE_NOT_FINALIZED", "config", "version 5"),
-                no(ResetSettingRequest.newBuilder().setKey("a b"), "UPGRADE_NOT_FINALIZED", "config", "version 5"),
+                no(SetSettingRequest.newBuilder().setKey("a b"), "BAD_OPTION", "key", "no spaces"),
+                no(ResetSettingRequest.newBuilder().setKey("a b"), "BAD_OPTION", "key", "no spaces"),
+                no(
+                        AlterTableRequest.newBuilder().setName("default").setMerge(MergeStep.getDefaultInstance()),
+                        "BAD_OPTION",
+                        "merge",
+                        "release 0.5.0 or newer"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),

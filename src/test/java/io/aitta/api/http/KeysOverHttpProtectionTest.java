@@ -46,13 +46,13 @@ class KeysOverHttpProtectionTest {
             TokenFile.line("ops", ADMIN, TokenFile.grants("admin")),
             TokenFile.line("writer", WRITER, TokenFile.grants("read-write:orders")),
             TokenFile.line("reader", READER, TokenFile.grants("read-only:orders")));
-    private static final Path QUOTAS = fileWith("metered - 100", "split - 100");
 
     /** It has memory for a few connections and one large value in flight, but not for two. */
     @RegisterExtension
     static final AittaExtension aitta = AittaExtension.inProcess()
             .set("aitta.security.token-file", TOKENS)
-            .set("aitta.security.quota-file", QUOTAS)
+            .set("aitta.quota.table.metered", "bytes=100")
+            .set("aitta.quota.table.split", "bytes=100")
             .set("aitta.limits.value-bytes", "512 KiB")
             .set("aitta.limits.memory", "1200 KiB")
             .clientSettings(client -> client.token(ADMIN));
@@ -91,7 +91,6 @@ class KeysOverHttpProtectionTest {
     @AfterAll
     static void deleteFiles() throws IOException {
         Files.delete(TOKENS);
-        Files.delete(QUOTAS);
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.aitta.api.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.api.FakeTopology;
 import io.aitta.api.RoutingTable;
@@ -10,6 +11,7 @@ import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.TableOptions;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ReadFreshnessTest {
@@ -24,6 +26,21 @@ class ReadFreshnessTest {
     private static ReadLevel level(ReadConsistency consistency, long maxStalenessMillis, RequestHeader header) {
         return ReadFreshness.of(consistency, maxStalenessMillis, header, table(ReadConsistency.READ_CONSISTENCY_STRONG))
                 .of(5);
+    }
+
+    @Test
+    void aMergeOfRelease040KeepsItsTablePausedAndGetsNoAccess() {
+        var topology = FakeTopology.of(3, "t", 16, TableOptions.getDefaultInstance()).toBuilder();
+        topology.getTablesBuilderList().forEach(table -> table.getMergeBuilder().setId(7));
+        var paused = new RoutingTable(topology.build()).table("t");
+        var ofMerge = RequestHeader.newBuilder().setMergeId(7).build();
+        var strong = ReadConsistency.READ_CONSISTENCY_STRONG;
+
+        for (var header : List.of(NOTHING_SEEN, ofMerge)) {
+            assertThatThrownBy(() -> ReadFreshness.of(strong, 0, header, paused))
+                    .hasMessageContaining("Start all nodes with release 0.5.0");
+        }
+        assertThatThrownBy(() -> level(strong, 0, ofMerge)).hasMessageContaining("merge_id must be 0");
     }
 
     @Test

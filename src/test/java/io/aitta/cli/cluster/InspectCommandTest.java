@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 class InspectCommandTest {
     private static final NodeId N1 = new NodeId("n1");
     private static final PartitionId P = new PartitionId("users", 3, 0);
-    private static final String SEGMENT = "segments/0000000000000001.log";
+    private static final String SEGMENT = "segments/0000000000000001.seg";
     private static final String ID = "n1|users@3/0";
 
     @TempDir

@@ -353,15 +353,15 @@ class RdbImportTest extends SingleNodeFixture {
     }
 
     @Test
-    void anOlderClusterGetsWrites() throws IOException {
+    void aClusterOfVersionFourIsRejectedWithAdvice() throws IOException {
         proxy.edit(
                 Topology.class,
                 topology -> topology.toBuilder().setClusterVersion(4).build());
         assertThat(proxied.runLine("import " + file(rdb(string("a", "1")))).err())
-                .contains("the cluster version is 4")
+                .contains("has cluster version 4", "with release 0.5.0 first")
                 .hasLineCount(1);
         assertThat(proxy.requests(BeginLoadRequest.class)).isEmpty();
-        shell.runLine("get a").prints("1\n");
+        assertThat(shell.runLine("exists a").status()).isEqualTo(1);
     }
 
     @Test

@@ -227,7 +227,7 @@ class WholeTransactionsTest extends LiveImportFixture {
 
             for (var request : List.of(rows, changes)) {
                 assertThatThrownBy(() -> oldTool.readPartition(request).next())
-                        .hasMessageContainingAll("transactions across partitions", "0.3.0");
+                        .hasMessageContainingAll("transactions across partitions", "0.5.0");
             }
             var oneKey = rows.toBuilder().setKey(ByteString.copyFromUtf8("a")).build();
             assertThat(Iterators.getLast(oldTool.readPartition(oneKey)).hasEnd())

@@ -109,12 +109,4 @@ class LargeBitmapsTest {
         redis.table.setMaxValueBytes(1_000).setMaxBitmapBytes(1_000);
         assertThat(redis.call("setbit other 8000 1")).asString().contains("(1,000 bytes)");
     }
-
-    @Test
-    void aBitmapStaysWithinTheValueLimitUntilTheUpgradeIsFinalized() {
-        redis.table.setClusterVersion(4);
-        assertThat(redis.call("setbit other 400000000 1")).asString().contains("needs cluster version 5");
-        assertThat(redis.call("setbit other 4000000 1")).isEqualTo(0L);
-        assertThat(state.changes.get(0).getValue()).hasSize(Integer.BYTES);
-    }
 }

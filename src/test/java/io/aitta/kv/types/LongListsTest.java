@@ -3,10 +3,11 @@ package io.aitta.kv.types;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Lists;
-import io.aitta.common.Release;
+import com.google.protobuf.ByteString;
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.MemoryState;
+import io.aitta.kv.rows.RowLayout;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -17,8 +18,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What commands cost in a long list that was edited in the middle, and which rows they leave. */
 class LongListsTest {
-    private static final int VERSION_OF_0_4 = 4;
-
     /** Enough for a header, three nodes and a few small items. A walk through the test's lists reads far more. */
     private static final int CHEAP_BYTES = 2_000;
 
@@ -61,8 +60,20 @@ class LongListsTest {
         assertCheap("lset k " + at + " " + model.get(at), "OK");
     }
 
-    private int loggedMetadataBytes() {
-        return state.changes.get(0).getValue().size() - Short.BYTES;
+    /** Removes the runs of the sparse list, as if it had last been written before cluster version 5. */
+    private void storeWithoutRuns() {
+        var key = ByteString.copyFromUtf8("k");
+        var header = state.values().get(key);
+        var node = header.getValue().substring(0, Short.BYTES).concat(ListRuns.NODE);
+        state.fields().get(key).keySet().stream()
+                .filter(name -> name.startsWith(node))
+                .forEach(name -> state.rows.remove(RowLayout.field(key, name)));
+        var old = header.toBuilder()
+                .setValue(header.getValue().substring(0, Short.BYTES + 2 * Long.BYTES))
+                .setFields(model.size());
+        state.rows.put(RowLayout.value(key), old.build().toByteArray());
+        state.reload();
+        assertThat(state.fields().get(key)).hasSize(model.size());
     }
 
     @Test
@@ -91,31 +102,23 @@ class LongListsTest {
     }
 
     @Test
-    void aListOfRelease04KeepsItsFormatUntilAWriteAfterTheUpgradeIndexesIt() {
-        redis.table.setClusterVersion(VERSION_OF_0_4);
+    void aListOfRelease04IsReadAndThenIndexedByAWrite() {
         push(5_000, 0);
         IntStream.range(0, 40).forEach(i -> removeAt(200 + 100 * i));
         insertAt(2_000);
-        assertThat(loggedMetadataBytes()).isEqualTo(2 * Long.BYTES);
-        assertThat(state.fields().values()).singleElement().matches(rows -> rows.size() == model.size());
+        storeWithoutRuns();
+        assertThat(redis.call("lindex k 3000")).isEqualTo(model.get(3_000));
 
-        redis.table.setClusterVersion(Release.CURRENT.maxVersion());
         push(1, 0);
-        assertPagingIsCheap();
-
-        // A node may still send the old version for a moment.
-        redis.table.setClusterVersion(VERSION_OF_0_4);
-        removeAt(1_000);
         assertPagingIsCheap();
         assertThat(redis.list("lrange k 0 -1")).isEqualTo(model);
     }
 
     @Test
     void aLargeListOfRelease04IsIndexedInStepsWhileItIsEdited() {
-        redis.table.setClusterVersion(VERSION_OF_0_4);
         push(400, 100_000);
         removeAt(200);
-        redis.table.setClusterVersion(Release.CURRENT.maxVersion());
+        storeWithoutRuns();
 
         state.readBytes = 0;
         assertThat(redis.call("lpop k")).isEqualTo(model.remove(0));
@@ -136,7 +139,9 @@ class LongListsTest {
     void randomEditsAgreeWithAModelAndLeaveNoRows(int editsBeforeTheUpgrade) {
         push(1_500, 0);
         for (int step = 0; step < 1_200; step++) {
-            redis.table.setClusterVersion(step < editsBeforeTheUpgrade ? VERSION_OF_0_4 : Release.CURRENT.maxVersion());
+            if (step > 0 && step == editsBeforeTheUpgrade) {
+                storeWithoutRuns();
+            }
             editAtRandom();
             int at = random.nextInt(model.size());
             assertThat(redis.call("lindex k " + at)).isEqualTo(model.get(at));

@@ -52,8 +52,6 @@ import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** The router of n1, which asks replicas on n1, n2 and n3. */
 class PartitionRouterTest {
@@ -372,11 +370,9 @@ class PartitionRouterTest {
         assertThat(values(reads.get(1))).isEqualTo(new GetReply.Found(found.subList(1, 2), 5));
     }
 
-    /** A node of release 0.4.0 sends no cause. */
-    @ParameterizedTest
-    @EnumSource(names = {"STORE_UNREADABLE", "REJECTION_CAUSE_UNSPECIFIED"})
-    void anUnreadableValueDoesNotFailTheReadsThatItWasMergedWith(RejectionCause cause) {
-        var corrupt = new Rejection(ErrorReason.NO_PRIMARY, cause, "corrupt block");
+    @Test
+    void anUnreadableValueDoesNotFailTheReadsThatItWasMergedWith() {
+        var corrupt = new Rejection(RejectionCause.STORE_UNREADABLE, "corrupt block");
         var reads = readInOneRound(ReadLevel.STRONG, ReadLevel.STRONG);
         remote.get(N2).expectMessageClass(Replica.Read.class).reject(corrupt);
 
@@ -388,20 +384,17 @@ class PartitionRouterTest {
     }
 
     @Test
-    void aReadOfSeveralKeysIsSentAgainOnlyIfItMayHaveWaitedForALock() {
+    void aReadOfSeveralKeysIsSentAgainOnlyIfItHasWaitedForALock() {
         placements.primary = Optional.of(N2);
         var response = router.get(PARTITION, FakeStore.gets("a", "b"), ReadLevel.STRONG, deadline(LONG));
         var locked = new Rejection(RejectionCause.LOCK_WAIT_ENDED, "locked");
-        var ofOlderNode =
-                new Rejection(ErrorReason.DEADLINE_EXCEEDED, RejectionCause.REJECTION_CAUSE_UNSPECIFIED, "locked");
         var late = new Rejection(ErrorReason.DEADLINE_EXCEEDED, "late");
 
-        for (var rejection : List.of(locked, ofOlderNode, late)) {
+        for (var rejection : List.of(locked, late)) {
             remote.get(N2).expectMessageClass(Replica.Read.class, LONG).reject(rejection);
         }
 
         assertThat(join(response)).isEqualTo(late);
-        assertThat(locked.reason()).as("what an older node sees").isEqualTo(ofOlderNode.reason());
     }
 
     @Test

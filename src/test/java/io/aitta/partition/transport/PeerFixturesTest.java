@@ -30,7 +30,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.serialization.Serialization;
 import org.apache.pekko.serialization.SerializationExtension;
@@ -52,19 +51,6 @@ class PeerFixturesTest {
     private static final String HEARTBEAT = "heartbeat";
     private static final HexFormat HEX = HexFormat.of();
     private static final CBORMapper CBOR = new CBORMapper();
-
-    /** Protobuf names that have changed since 0.4.0. Only their numbers are on the wire, and they are never printed as JSON. */
-    private static final Map<String, String> RENAMED = Map.of(
-            "Step",
-            "LockRequest",
-            "StepOutcome",
-            "LockOutcome",
-            "StepWanted",
-            "UnlockWanted",
-            "step",
-            "lock",
-            "step_wanted",
-            "unlock_wanted");
 
     private static ActorTestKit kit;
     private static Serialization pekko;
@@ -150,7 +136,6 @@ class PeerFixturesTest {
     void noFieldOfARecordIsRemovedOrChanged(Path release) throws IOException {
         var removed = new ArrayList<>(Files.readAllLines(release.resolve("record-fields.txt")));
         assertThat(removed).isNotEmpty();
-        RENAMED.forEach((old, now) -> removed.replaceAll(line -> line.replaceAll("\\b" + old + "\\b", now)));
         removed.removeAll(recordFields());
         assertThat(removed).isEmpty();
     }

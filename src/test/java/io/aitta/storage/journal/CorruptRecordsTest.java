@@ -64,7 +64,7 @@ class CorruptRecordsTest {
             add(log, "deletion", SegmentRecord.deletion(Kind.DELETE_EVENTS, "a", 1));
             add(log, "newer", entry(4, 2, 10));
         }
-        segment = directory.resolve("segments/0000000000000001.log");
+        segment = directory.resolve("segments/0000000000000001.seg");
         manifest = directory.resolve("segments.manifest");
         whole = Files.readAllBytes(segment);
         wholeManifest = Files.readAllBytes(manifest);

@@ -90,7 +90,7 @@ class SegmentCleanerTest {
         churn(1_000, 200);
         assertThat(log.fileBytes()).isLessThan(220 * ROW_BYTES + 3 * SEGMENT_BYTES);
         var segments = directory.resolve("segments").toFile();
-        assertThat(segments.list((parent, name) -> name.endsWith(".log"))).hasSizeLessThan(18);
+        assertThat(segments.list((parent, name) -> name.endsWith(".seg"))).hasSizeLessThan(18);
         assertThat(segments.list((parent, name) -> name.endsWith(".index"))).hasSizeLessThan(14);
         assertThat(writeAmplification()).isLessThan(1.2);
         close();
@@ -149,7 +149,7 @@ class SegmentCleanerTest {
     @Test
     void aCorruptRecordIsReportedAndNotCopiedAndWritesContinue() throws IOException {
         write("idle", 100);
-        Path first = directory.resolve("segments/0000000000000001.log");
+        Path first = directory.resolve("segments/0000000000000001.seg");
         byte[] bytes = Files.readAllBytes(first);
         bytes[100] ^= 1;
         Files.write(first, bytes);

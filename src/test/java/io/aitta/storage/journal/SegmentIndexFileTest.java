@@ -49,7 +49,7 @@ class SegmentIndexFileTest {
     private SegmentLog open() {
         Segment.Disk counting = (path, options) -> {
             var file = disk.open(path, options);
-            if (path.toString().endsWith(".log")) {
+            if (path.toString().endsWith(".seg")) {
                 openedSegments.add(file);
             }
             return file;

@@ -75,7 +75,7 @@ class SegmentJournalTest extends JournalContract {
             for (int i = 1; i <= 50; i++) {
                 Rig.await(Rig.write(journal, "a", i, new byte[500]));
             }
-            try (var file = FileChannel.open(own.resolve("segments/0000000000000001.log"), StandardOpenOption.WRITE)) {
+            try (var file = FileChannel.open(own.resolve("segments/0000000000000001.seg"), StandardOpenOption.WRITE)) {
                 file.write(ByteBuffer.wrap(new byte[] {-1}), 10_000);
             }
             assertThat(corruption.isFound()).isFalse();

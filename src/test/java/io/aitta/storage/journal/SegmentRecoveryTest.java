@@ -56,7 +56,7 @@ class SegmentRecoveryTest {
     }
 
     private Path segment(int number) {
-        return directory.resolve("segments/%016x.log".formatted(number));
+        return directory.resolve("segments/%016x.seg".formatted(number));
     }
 
     private static void append(SegmentLog log, long row) throws IOException {
@@ -76,25 +76,16 @@ class SegmentRecoveryTest {
     }
 
     @Test
-    void segmentsKeepTheirOldNamesUntilTheyAreRenamedWhileInUse() throws IOException {
-        // A crash has interrupted an earlier attempt.
-        Files.move(segment(2), directory.resolve("segments/0000000000000002.seg"));
-        try (var log = open()) {
-            for (int i = 0; i < SegmentSet.RECENT_SEGMENTS; i++) {
-                log.roll();
-            }
-            assertThat(segment(4)).exists();
-            assertThat(log.segments().rename()).isTrue();
-            log.roll();
-            append(log, ROWS + 1);
-            assertThat(rows(log)).hasSize(ROWS + 1);
-            assertThat(log.segments().files()).hasSize(9).allMatch(Files::exists);
-            assertThat(log.segments().indexFiles()).hasSize(4).allMatch(Files::exists);
+    void aSegmentWithTheOldSuffixIsReadAndIsRenamedOnlyByAWriter() throws IOException {
+        Path old = Files.move(segment(2), directory.resolve("segments/0000000000000002.log"));
+        try (var log = SegmentLog.openReadOnly(directory)) {
+            assertThat(rows(log)).hasSize(ROWS);
         }
-        assertThat(directory.resolve("segments")).isDirectoryNotContaining("glob:**.log");
+        assertThat(old).exists();
         try (var log = open()) {
-            assertThat(rows(log)).hasSize(ROWS + 1);
+            assertThat(rows(log)).hasSize(ROWS);
         }
+        assertThat(old).doesNotExist();
     }
 
     @Test
@@ -243,7 +234,7 @@ class SegmentRecoveryTest {
                 HexFormat.of().parseHex("39d891db000000020000000000000007000000000000000700000238"));
         Files.createDirectory(own.resolve("segments"));
         Files.write(
-                own.resolve("segments/0000000000000007.log"),
+                own.resolve("segments/0000000000000007.seg"),
                 HexFormat.of()
                         .parseHex("8f9cf5461335577911335577000000000000000700000063" + "ab6c20b1113355770000021c"
                                 + "00ae6c5900000030e903c706000000000000000004000000000000000900016100000004000173000261640001770102"

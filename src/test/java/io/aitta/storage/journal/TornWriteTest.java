@@ -78,7 +78,7 @@ class TornWriteTest {
             log.append(List.of(new SegmentRecord(Kind.EVENT, "a", Rig.row(2, last))));
             end = log.active().length();
         }
-        Path segment = journal.resolve("segments/0000000000000001.log");
+        Path segment = journal.resolve("segments/0000000000000001.seg");
         whole = Files.readAllBytes(segment);
         file = FileChannel.open(segment, StandardOpenOption.WRITE);
     }

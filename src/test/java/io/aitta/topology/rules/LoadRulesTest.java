@@ -4,13 +4,10 @@ import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.proto.record.v1.LoadCommand;
-import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadMode;
-import io.aitta.proto.v1.MergeStep;
-import io.aitta.proto.v1.MergeStepKind;
 import io.aitta.topology.LoadInfo;
 import io.aitta.topology.TopologyCommand;
 import java.util.List;
@@ -126,39 +123,5 @@ class LoadRulesTest {
         cluster.accept(AdminRequests.removeNode(id("n4"), true));
 
         assertThat(cluster.topology().loads()).isEmpty();
-    }
-
-    @Test
-    void theCommandOfRelease040CompletesItsMergeButBeginsNoneAfterTheUpgrade() {
-        var pause = mergeStep(MergeStep.newBuilder()
-                .setKind(MergeStepKind.MERGE_STEP_KIND_PAUSE)
-                .setNextId(1));
-        assertThat(cluster.rejected(pause).message()).contains("release 0.5.0");
-
-        var topology = Topologies.after(
-                        cluster.topology().toBuilder().setClusterVersion(4).build(), pause)
-                .toBuilder()
-                .setClusterVersion(5)
-                .build();
-        topology = Topologies.after(
-                topology,
-                mergeStep(MergeStep.newBuilder()
-                        .setKind(MergeStepKind.MERGE_STEP_KIND_REPLACE)
-                        .setId(1)
-                        .setNextId(2)
-                        .setBackup("b")));
-        topology = Topologies.after(
-                topology,
-                mergeStep(MergeStep.newBuilder()
-                        .setKind(MergeStepKind.MERGE_STEP_KIND_FINISH)
-                        .setId(2)));
-
-        assertThat(topology.partitionsOf("t")).hasSize(1);
-        assertThat(topology.table("t").orElseThrow().message().hasMerge()).isFalse();
-    }
-
-    private TopologyCommand mergeStep(MergeStep.Builder step) {
-        return TopologyDriver.byAdmin(
-                AlterTableRequest.newBuilder().setName("t").setMerge(step).build(), cluster.up());
     }
 }

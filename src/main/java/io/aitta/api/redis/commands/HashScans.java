@@ -7,11 +7,9 @@ import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.ScanOptions;
 import io.aitta.kv.redis.collections.FieldCursors;
-import io.aitta.kv.redis.collections.HashCommands;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,10 +25,6 @@ public final class HashScans {
 
     private HashScans() {}
 
-    private static boolean hasPages(Request request) {
-        return Feature.HASH_PAGES.isEnabledAt(request.tableSettings().getClusterVersion());
-    }
-
     private static CommandPlanner read(Request request, boolean withValues) {
         return new CommandPlanner(
                 request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
@@ -41,7 +35,7 @@ public final class HashScans {
         String scope = request.client.table() + '\0' + request.text(1);
         var services = request.services;
         long cursor = ScanOptions.cursor(request, 2);
-        if (hasPages(request) && (FieldCursors.isIssuedHere(cursor) || request.isQueued() && cursor == 0)) {
+        if (FieldCursors.isIssuedHere(cursor) || request.isQueued() && cursor == 0) {
             return CommandPlanner.plan(request, DataCommands.named("hscan"));
         }
         var found = services.cursors().find(scope, cursor, !request.isQueued());
@@ -60,9 +54,7 @@ public final class HashScans {
 
     private static Plan.Keyed scan(Request request, ScanOptions options, String scope, Cursors.Position from) {
         int count = (int) Math.min(options.count(DEFAULT_PAGE), LARGEST_PAGE);
-        // A replica of release 0.4.0 does not enlarge the page of a small hash by itself.
-        int toRead = from.after() == null && !hasPages(request) ? Math.max(count, HashCommands.SMALL_HASH) : count;
-        return new Plan.Keyed(List.of(read(request, !options.namesOnly()).page(from.after(), toRead)), replies -> {
+        return new Plan.Keyed(List.of(read(request, !options.namesOnly()).page(from.after(), count)), replies -> {
             var page = replies.get(0);
             var texts = Lists.transform(page.getElementsList(), RedisReply::getText);
             var fields = Lists.partition(texts, options.namesOnly() ? 1 : 2);

@@ -31,13 +31,12 @@ public final class PubSubCommands {
 
     /** Replies with the number of receivers in the cluster, when all nodes have the message. */
     public static Plan publish(Request request) {
-        int clusterVersion = request.services.node().topology().current().getClusterVersion();
         var message = Broadcast.newBuilder()
                 .setTable(request.client.table())
                 .setPublication(Publications.of(
                         request,
                         request.client.table(),
-                        request.services.limits().at(clusterVersion).nameBytes()));
+                        request.services.limits().nameBytes()));
         // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
         // to reject the command.
         request.services.node().broadcaster().requireCapacity();

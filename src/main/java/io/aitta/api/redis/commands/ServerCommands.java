@@ -112,10 +112,8 @@ public final class ServerCommands {
                 KeyspaceEvents.SETTING,
                 KeyspaceEvents.ofTable(request.services.routing().now(), request.client.table())
                         .toString());
-        int clusterVersion = request.services.node().topology().current().getClusterVersion();
         settings.put(
-                "proto-max-bulk-len",
-                Integer.toString(request.services.limits().at(clusterVersion).valueBytes()));
+                "proto-max-bulk-len", Integer.toString(request.services.limits().valueBytes()));
         settings.put("save", "");
         var slowLog = request.services.node().metrics().slowLog();
         settings.put(SLOW_THRESHOLD, Long.toString(slowLog.thresholdNanos() / 1000));

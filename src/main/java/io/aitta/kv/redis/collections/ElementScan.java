@@ -3,7 +3,6 @@ package io.aitta.kv.redis.collections;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Glob;
@@ -60,12 +59,11 @@ public final class ElementScan {
 
     private RedisReply hash(KeySpace keys) throws Rejected {
         var hash = HashCommands.open(call, keys);
-        boolean hasPages = Feature.HASH_PAGES.isEnabledAt(call.table().getClusterVersion());
-        var start = FieldCursors.resolve(keys, call.bytes(1), hash, hasPages ? cursor : 0);
+        var start = FieldCursors.resolve(keys, call.bytes(1), hash, cursor);
         boolean isSmall = cursor == 0 && HashCommands.isSmall(hash);
         long[] next = {0};
         hash.visit(start.from(), (name, value) -> {
-            if (hasPages && isFull(isSmall)) {
+            if (isFull(isSmall)) {
                 next[0] = FieldCursors.issue(call.bytes(1), new FieldCursors.Position(name, start.restarts()));
                 return false;
             }

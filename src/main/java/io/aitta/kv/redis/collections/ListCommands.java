@@ -8,7 +8,6 @@ import static io.aitta.kv.types.ListValue.End.RIGHT;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -70,9 +69,7 @@ public final class ListCommands {
     }
 
     static ListValue open(Invocation call, KeySpace keys, int position) throws Rejected {
-        return new ListValue(
-                call.open(keys, position, VALUE_TYPE_LIST),
-                Feature.LIST_RUNS.isEnabledAt(call.table().getClusterVersion()));
+        return new ListValue(call.open(keys, position, VALUE_TYPE_LIST));
     }
 
     private static End end(Invocation call, int position) {

@@ -165,7 +165,7 @@ public final class ScriptCall {
     /** @throws RedisException if the script may not send this command */
     RedisReply execute(RedisCommand command, KeySpace keys, Runnable checkLimits) {
         String name = command.getArguments(0).toStringUtf8();
-        if (name.equals("select") && call.hasEdgeCases()) {
+        if (name.equals("select")) {
             return select(requireArity(new Arguments(name, command.getArgumentsList()), 2));
         } else if (NOT_ALLOWED.contains(name)) {
             throw new RedisException("ERR This Redis command is not allowed from script");
@@ -187,10 +187,6 @@ public final class ScriptCall {
         } else if (!isPermitted(definition)) {
             throw new RedisException(
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
-        } else if (name.startsWith("xread")
-                && !call.hasEdgeCases()
-                && definition.blocking(arguments).isPresent()) {
-            throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
         }
         if (!definition.isRead() && keys.isReadOnly()) {
             throw new NeedsEvaluator(true);

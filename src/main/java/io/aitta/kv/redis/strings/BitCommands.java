@@ -251,10 +251,8 @@ public final class BitCommands {
     }
 
     private static Action count(Invocation call) {
-        if (call.hasEdgeCases()) {
-            RedisException.require(call.size() != 3, "syntax error");
-            Span.at(call, 2, 0); // Checks the arguments even if the key is missing.
-        }
+        RedisException.require(call.size() != 3, "syntax error");
+        Span.at(call, 2, 0); // Checks the arguments even if the key is missing.
         return keys -> {
             if (keys.get(call.bytes(1)).isEmpty()) {
                 return Replies.integer(0);
@@ -273,9 +271,8 @@ public final class BitCommands {
         long wanted = call.integer(2);
         if (wanted != 0 && wanted != 1) {
             throw new RedisException("ERR The bit argument must be 1 or 0.");
-        } else if (call.hasEdgeCases()) {
-            Span.at(call, 3, 0); // Checks the arguments even if the key is missing.
         }
+        Span.at(call, 3, 0); // Checks the arguments even if the key is missing.
         return keys -> {
             if (keys.get(call.bytes(1)).isEmpty()) {
                 return Replies.integer(wanted == 1 ? -1 : 0);

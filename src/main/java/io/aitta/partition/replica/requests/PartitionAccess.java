@@ -213,12 +213,6 @@ public interface PartitionAccess {
             };
         }
 
-        /** Whether this is the cause, or may be: a node of release 0.4.0 sends only the reason. */
-        public boolean mayBe(RejectionCause suspected) {
-            return cause == suspected
-                    || cause == RejectionCause.REJECTION_CAUSE_UNSPECIFIED && reason == reasonFor(suspected);
-        }
-
         /**
          * The rejection when too few nodes can be reached.
          *

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.api.OpenServer;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Release;
 import io.aitta.proto.v1.Acknowledgement;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -77,10 +76,6 @@ class TransactionTest {
 
     @Test
     void transactionsAndScriptsThatCannotWriteAreNotLogged() {
-        open.topology.publish(open.topology.current().toBuilder()
-                .setEpoch(open.topology.current().getEpoch() + 1)
-                .setClusterVersion(Release.CURRENT.maxVersion())
-                .build());
         kv.set(set("{t}a", "1").build());
         var read = transaction().addCompares(compare("{t}a", hasValue("1"))).addThenOperations(ofGet("{t}a"));
         var script = ExecuteRequest.newBuilder().setTable(read.getTable());
@@ -151,6 +146,7 @@ class TransactionTest {
         assertThat(kv.transaction(transaction()
                                 .setHeader(fast)
                                 .addCompares(compare("{t}b", hasValue("v")))
+                                .addThenOperations(ofSet("{t}b", "w"))
                                 .build())
                         .getSucceeded())
                 .as("nobody knows yet")

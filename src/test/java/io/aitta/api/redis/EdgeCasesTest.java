@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Rare requests that Redis 7.4 serves, and that release 0.4.0 rejected or served differently. */
+/** Rare requests that Redis 7.4 serves, and that are easy to get wrong. */
 class EdgeCasesTest extends RedisNodeFixture {
     private void use(boolean isSplit) {
         if (isSplit) {

@@ -114,7 +114,7 @@ class SegmentIndexFileTest {
 
     @Test
     void aCorruptOldRowIsFoundByInspectionByItsReaderAndThenByTheNextStart() throws IOException {
-        flip(file(5, "log"), 300);
+        flip(file(5, "seg"), 300);
         assertThatThrownBy(() -> SegmentLog.openReadOnly(directory).close()).hasMessageContaining("is corrupt");
         try (var log = open()) {
             assertThatThrownBy(() -> assertHasAllRows(log)).isInstanceOf(CorruptDataException.class);
@@ -125,9 +125,9 @@ class SegmentIndexFileTest {
 
     @Test
     void aTruncatedOrMissingOldSegmentIsCorruption() throws IOException {
-        Files.write(file(5, "log"), Arrays.copyOf(Files.readAllBytes(file(5, "log")), 4_000));
+        Files.write(file(5, "seg"), Arrays.copyOf(Files.readAllBytes(file(5, "seg")), 4_000));
         assertThatThrownBy(() -> open().close()).hasMessageContaining("is corrupt");
-        Files.delete(file(5, "log"));
+        Files.delete(file(5, "seg"));
         assertThatThrownBy(() -> open().close()).hasMessageContaining("is corrupt");
     }
 

@@ -200,8 +200,7 @@ public final class DataCommands {
 
     /** Whether a complete request is a script or a transaction that may turn out to be a read: see {@link ReadAttempts}. */
     public static boolean mayBeRead(RedisRequest request) {
-        if (!request.getTransaction() && !request.getCommands(0).hasScript()
-                || !Feature.READ_ATTEMPTS.isEnabledAt(request.getTable().getClusterVersion())) {
+        if (!request.getTransaction() && !request.getCommands(0).hasScript()) {
             return false;
         }
         for (var watched : request.getWatchedList()) {

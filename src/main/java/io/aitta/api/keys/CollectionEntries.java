@@ -3,7 +3,6 @@ package io.aitta.api.keys;
 import com.google.common.base.Enums;
 import io.aitta.api.ApiException;
 import io.aitta.api.CommandService;
-import io.aitta.common.Feature;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -24,12 +23,6 @@ final class CollectionEntries {
      */
     static Operation.Builder operation(
             CommandService commands, KeyValue entry, int index, long timeToLiveMillis, TableSettings table) {
-        if (!Feature.COLLECTIONS_IN_MULTI_SET.isEnabledAt(table.getClusterVersion())) {
-            throw invalid(
-                    ErrorReason.UPGRADE_NOT_FINALIZED,
-                    index,
-                    Feature.COLLECTIONS_IN_MULTI_SET.notEnabled("'collection'"));
-        }
         if (!entry.getValue().isEmpty()) {
             throw invalid(ErrorReason.MALFORMED_REQUEST, index, "an entry has a value or a collection, not both");
         }

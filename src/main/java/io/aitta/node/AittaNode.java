@@ -43,6 +43,7 @@ public final class AittaNode implements AutoCloseable {
 
     private final Settings settings;
     private final Ports ports;
+    private final PortReservation reservation;
     private final Thread supervisor;
     /** Completes when everything is closed; with the cause if the node did not stop on request. */
     private final CompletableFuture<Optional<Throwable>> stopped = new CompletableFuture<>();
@@ -54,8 +55,9 @@ public final class AittaNode implements AutoCloseable {
     /** The settings that the last successful {@link #reload} has read; empty until then. */
     private volatile Optional<Settings> reloaded = Optional.empty();
 
-    private AittaNode(Settings settings, DataDirectory directory, boolean isTemporary) {
-        node = Node.start(settings, directory);
+    private AittaNode(Settings settings, DataDirectory directory, PortReservation reservation, boolean isTemporary) {
+        this.reservation = reservation;
+        node = Node.start(reservation.applyTo(settings), directory, settings.node().clusterPort() != 0, storage -> {});
         ports = node.ports();
         // Clients and other nodes remember the ports, so a restart must not choose free ones again.
         this.settings = settings.with(ports.asSettings());
@@ -73,13 +75,14 @@ public final class AittaNode implements AutoCloseable {
     static AittaNode start(Settings settings, boolean isTemporary) {
         var directory =
                 DataDirectory.open(settings.node().dataDir(), settings.node().id());
+        var reservation = new PortReservation(settings);
         try {
-            var started = new AittaNode(settings, directory, isTemporary);
+            var started = new AittaNode(settings, directory, reservation, isTemporary);
             started.supervisor.start();
             return started;
         } catch (Throwable failure) {
-            try {
-                directory.close();
+            try (directory) {
+                reservation.close();
             } catch (IOException also) {
                 failure.addSuppressed(also);
             }
@@ -89,7 +92,7 @@ public final class AittaNode implements AutoCloseable {
 
     private void supervise(DataDirectory directory, boolean isTemporary) {
         try {
-            try (directory) {
+            try (directory; reservation) {
                 runUntilStopped(directory);
             } finally {
                 if (isTemporary) {
@@ -120,7 +123,7 @@ public final class AittaNode implements AutoCloseable {
             }
             if (end instanceof Lifecycle.End.Restart restart) {
                 log.warn("This node starts again, because {}", restart.why());
-                node = Node.start(settings, directory, restart.preparation());
+                node = Node.start(settings, directory, true, restart.preparation());
             } else {
                 Invariant.checkKind(end, end instanceof Lifecycle.End.Removed);
                 log.warn("This node was removed from the cluster. It sets its data aside, and joins as a new node");
@@ -220,7 +223,7 @@ public final class AittaNode implements AutoCloseable {
      */
     synchronized void reload(Supplier<Settings> files) {
         try {
-            reloaded = Optional.of(node.reload(files));
+            reloaded = Optional.of(node.reload(() -> reservation.applyTo(files.get())));
             log.info("Reloaded the configuration");
         } catch (ConfigException | com.typesafe.config.ConfigException invalid) {
             log.error(

@@ -70,11 +70,14 @@ final class Node implements AutoCloseable {
      * @throws ConfigException if a setting is invalid, a library's version is unsupported, or a port cannot be opened
      */
     static Node start(Settings settings, DataDirectory directory) {
-        return start(settings, directory, storage -> {});
+        return start(settings, directory, true, storage -> {});
     }
 
-    /** @param preparation see {@link End.Restart} */
-    static Node start(Settings settings, DataDirectory directory, Consumer<NodeStorage> preparation) {
+    /**
+     * @param hasFixedPort false if the cluster port has just been chosen among the free ports
+     * @param preparation see {@link End.Restart}
+     */
+    static Node start(Settings settings, DataDirectory directory, boolean hasFixedPort, Consumer<NodeStorage> preparation) {
         LibraryVersions.check().ifPresent(problem -> {
             throw new ConfigException(problem);
         });
@@ -89,7 +92,7 @@ final class Node implements AutoCloseable {
         }
         var lifecycle = new Lifecycle();
         try {
-            return new Node(NodeBase.open(settings, directory, lifecycle, preparation));
+            return new Node(NodeBase.open(settings, directory, lifecycle, hasFixedPort, preparation));
         } catch (Throwable failure) {
             lifecycle.close();
             Throwables.throwIfUnchecked(failure);

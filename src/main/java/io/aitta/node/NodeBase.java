@@ -37,7 +37,7 @@ import java.util.function.Supplier;
  * What a node has before it opens any port: its settings, its credentials, its metrics and its storage.
  *
  * @param settings those with which the node has started; {@code live} has the changes since
- * @param startupState the state of the storage when the node started
+ * @param startupState the state of the storage and the cluster port when the node started
  */
 record NodeBase(
         Settings settings,
@@ -76,13 +76,14 @@ record NodeBase(
      * @param hasData see {@link NodeStorage#hasData}
      * @param hasOrphanedBinlogs see {@link NodeStorage#markOrphanedBinlogs}
      * @param reserveBytes the free space that is kept for deleting data
+     * @param hasFixedPort false if the cluster port has just been chosen among the free ports
      */
     record StartupState(
-            Optional<ForcedRecovery> forcing, boolean hasData, boolean hasOrphanedBinlogs, long reserveBytes) {}
+            Optional<ForcedRecovery> forcing, boolean hasData, boolean hasOrphanedBinlogs, long reserveBytes, boolean hasFixedPort) {}
 
     /** @param preparation see {@link End.Restart} */
     static NodeBase open(
-            Settings settings, DataDirectory directory, Lifecycle lifecycle, Consumer<NodeStorage> preparation) {
+            Settings settings, DataDirectory directory, Lifecycle lifecycle, boolean hasFixedPort, Consumer<NodeStorage> preparation) {
         ClusterVersionFile.requireSupportedIfMissing(
                 directory.path(),
                 () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
@@ -106,7 +107,7 @@ record NodeBase(
                 Optional.of(forced).filter(recovery -> recovery.isDue(storage)),
                 storage.hasData(),
                 storage.markOrphanedBinlogs(),
-                reserveOf(sections.health(), storage));
+                reserveOf(sections.health(), storage), hasFixedPort);
         if (startupState.hasOrphanedBinlogs() || storage.isScratch()) {
             resources.participation().suspend();
         }

@@ -11,8 +11,11 @@ import io.aitta.config.ResourceUnavailableException;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.security.Tokens;
+import java.net.BindException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +28,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes in the test's own JVM. After each test, none of their threads may be left. */
@@ -71,6 +76,24 @@ class AittaNodeTest {
         try (var node = start(builder.set("aitta.redis.port", redisPort)).awaitReady(TIMEOUT);
                 var client = clientOf(node)) {
             assertThat(greeting(client)).isEqualTo("hello");
+        }
+    }
+
+    /** A bind without {@code SO_REUSEADDR} succeeds for exactly the ports that the kernel would hand out as free. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void noOtherProgramGetsTheFreePortsOfANodeThatRestarts() throws Exception {
+        try (var node = start(AittaNode.builder()).awaitReady(TIMEOUT)) {
+            var before = node.current();
+            before.restart("the test wants it");
+            before.awaitEnd();
+            for (Object port : before.ports().asSettings().values()) {
+                try (var other = new Socket()) {
+                    var address = new InetSocketAddress("127.0.0.1", Integer.parseInt(port.toString()));
+                    assertThatThrownBy(() -> other.bind(address)).isInstanceOf(BindException.class);
+                }
+            }
+            assertThat(node.awaitReady(TIMEOUT).current().ports()).isEqualTo(before.ports());
         }
     }
 

@@ -41,7 +41,7 @@ public final class DataDirectory implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Path path;
-    private volatile FileChannel lockFile;
+    private final FileChannel lockFile;
     private volatile NodeIdentity identity;
 
     private DataDirectory(Path path, NodeIdentity identity, FileChannel lockFile) {
@@ -91,17 +91,6 @@ public final class DataDirectory implements AutoCloseable {
      */
     public void renewIncarnation() throws IOException {
         identity = create(path, identity.nodeId());
-    }
-
-    /**
-     * Locks the directory again, because the lock file or the whole directory may have been deleted.
-     *
-     * @throws ResourceUnavailableException if another process has locked the directory meanwhile
-     */
-    public void relock() throws IOException {
-        DurableFile.createDirectories(path);
-        lockFile.close();
-        lockFile = lock(path);
     }
 
     /** Releases the lock. */

@@ -19,15 +19,6 @@ public final class DurableFile {
 
     /** Writes a whole file. An existing one is replaced. */
     public static void replace(Path file, byte[] content) throws IOException {
-        var tracker = MetadataFiles.trackerOf(file);
-        if (tracker == null) {
-            write(file, content);
-        } else {
-            tracker.replace(file, content);
-        }
-    }
-
-    static void write(Path file, byte[] content) throws IOException {
         Path fresh = file.resolveSibling(file.getFileName() + ".new");
         try (var out = FileChannel.open(
                 fresh, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {

@@ -44,14 +44,6 @@ public final class FileDescriptorLimit {
         return share(Integer.MAX_VALUE, 16);
     }
 
-    /**
-     * How many files of the store, and how many of the journal, are kept open so that they can be restored if they are
-     * deleted. Each of the two gets 1/32 of the available descriptors.
-     */
-    public static int forRestoring() {
-        return share(Integer.MAX_VALUE, 32);
-    }
-
     private static int share(int wanted, int part) {
         return Math.min(wanted, Math.max(16, (most() - OWN) / part));
     }

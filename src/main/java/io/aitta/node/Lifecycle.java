@@ -69,7 +69,7 @@ final class Lifecycle implements AutoCloseable {
         record Leaving(End how) implements State {}
 
         /** The node stops without any step of a graceful shutdown. */
-        record Aborted() implements State {}
+        record Aborted(End how) implements State {}
     }
 
     private static final Logger log = LoggerFactory.getLogger(Lifecycle.class);
@@ -152,13 +152,6 @@ final class Lifecycle implements AutoCloseable {
         return !(state.get() instanceof State.Running);
     }
 
-    /** Whether the node was told to stop or abort, so that it will not restart. Any thread may call this. */
-    boolean isStopRequested() {
-        var now = state.get();
-        return now instanceof State.Aborted
-                || now instanceof State.Leaving leaving && leaving.how() instanceof End.Stopped;
-    }
-
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
     void leave(End how) {
         expect(how);
@@ -177,8 +170,8 @@ final class Lifecycle implements AutoCloseable {
     }
 
     /** Initiates a stop that other nodes and clients cannot tell from a crash. It cuts a graceful shutdown short. */
-    void abort() {
-        state.set(new State.Aborted());
+    void abort(End how) {
+        state.set(new State.Aborted(how));
         SilentShutdown.begin(Objects.requireNonNull(system));
         abortSteps.forEach(Runnable::run);
     }
@@ -189,8 +182,8 @@ final class Lifecycle implements AutoCloseable {
 
     private End exitReason() {
         var now = requireNonNull(state.get());
-        if (now instanceof State.Aborted) {
-            return new End.Stopped();
+        if (now instanceof State.Aborted aborted) {
+            return aborted.how();
         }
         if (now instanceof State.Leaving leaving) {
             return leaving.how();

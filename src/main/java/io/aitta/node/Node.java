@@ -204,7 +204,8 @@ final class Node implements AutoCloseable {
 
     /** See {@link AittaNode#abort}. {@link #awaitEnd} waits for the end. */
     void abort() {
-        lifecycle.abort();
+        base.storage().store().skipFlushAtClose();
+        lifecycle.abort(new End.Stopped());
     }
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
@@ -226,6 +227,6 @@ final class Node implements AutoCloseable {
     @Override
     public void close() {
         lifecycle.close();
-        lostFiles.ifPresent(LostFileRecovery::requireRestored);
+        lostFiles.ifPresent(LostFileRecovery::requireRebuildable);
     }
 }

@@ -102,7 +102,6 @@ record NodeBase(
                 new ColdReads(storage.store().diskLatency(), sections.replica().ioThreads());
         var resources = NodeResources.create(new NodeClock(), new HeapBudget(), coldReads, corruption);
         preparation.accept(storage);
-        lifecycle.onAbort(storage.store()::skipFlushAtClose);
         var startupState = new StartupState(
                 Optional.of(forced).filter(recovery -> recovery.isDue(storage)),
                 storage.hasData(),

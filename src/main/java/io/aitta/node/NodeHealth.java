@@ -88,6 +88,8 @@ final class NodeHealth {
 
     private NodeProbes.State state() {
         var journal = base.storage().journal();
+        // A node that has lost files may have the only copy open, so its liveness probe must not ask for a restart.
+        boolean hasLostFiles = base.resources().participation().writeRejection().isPresent();
         return new NodeProbes.State(
                 base.lifecycle().isStopping(),
                 link.hasJoined() ? Optional.empty() : Optional.of(joinProblem),
@@ -101,7 +103,7 @@ final class NodeHealth {
                 journal.busyNanos(),
                 disk.trouble(),
                 disk.busyNanos(),
-                disk.needsReopening(),
+                disk.needsReopening() && !hasLostFiles,
                 stuck.reportedNanos());
     }
 }

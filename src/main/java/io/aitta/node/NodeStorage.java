@@ -50,6 +50,12 @@ final class NodeStorage implements AutoCloseable {
     static final String ORPHANED = "orphaned-binlogs";
 
     /**
+     * The marker file that records that the running node has lost files, and describes them. The store and the journal
+     * then count as corrupt, even if they could be opened: an older copy of a file has valid checksums, but lacks votes.
+     */
+    static final String LOST = "lost-files.pending";
+
+    /**
      * Files are set aside in a subdirectory with this prefix. Their own directory may be a mount point, which cannot be
      * renamed.
      */
@@ -86,7 +92,7 @@ final class NodeStorage implements AutoCloseable {
      * @param corruption receives reports of corruption, from now on
      * @throws JournalException if the journal cannot be opened; if it is corrupt, only on a node without peers
      * @throws StoreException likewise for the store
-     * @throws ResourceUnavailableException if the binlogs are missing
+     * @throws ResourceUnavailableException if the binlogs are missing, or a node without peers has lost files
      */
     static NodeStorage open(
             LiveSettings settings, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
@@ -173,6 +179,11 @@ final class NodeStorage implements AutoCloseable {
     }
 
     private void openOwnOrScratch() {
+        if (Files.exists(dataDir.resolve(LOST))) {
+            reportLostFiles();
+            openScratch();
+            return;
+        }
         requireJournal();
         try {
             open(journalConfig(journalDir), storeDir);
@@ -182,15 +193,34 @@ final class NodeStorage implements AutoCloseable {
             }
             corruption.check(failure instanceof StoreException ? "the store" : "the journal", failure);
             closeAfter(failure);
-            open(
-                    journalConfig(scratchDir.resolve("journal"))
-                            .withValue("aitta.journal.backend", ConfigValueFactory.fromAnyRef("segments")),
-                    scratchDir.resolve("store"));
+            openScratch();
         }
         // Reject an empty database or another node's journal, because no replica with data could start from it.
         if (ReplicaHost.lacksAllBinlogs(self, store, journal.binlogs())) {
             throw binlogsMissing("the journal has none, but the store has data");
         }
+    }
+
+    private void reportLostFiles() {
+        Path marker = dataDir.resolve(LOST);
+        String loss;
+        try {
+            loss = Files.readString(marker);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read " + marker + ": " + e, e);
+        }
+        if (!hasPeers() || new ClusterFile(dataDir).knownCluster().isEmpty()) {
+            throw new ResourceUnavailableException("while this node ran, " + loss + ". If the files were only renamed,"
+                    + " rename them back and delete " + marker + ". " + DataDirectory.RECOVERY_ADVICE);
+        }
+        corruption.report("the data directory", loss);
+    }
+
+    private void openScratch() {
+        open(
+                journalConfig(scratchDir.resolve("journal"))
+                        .withValue("aitta.journal.backend", ConfigValueFactory.fromAnyRef("segments")),
+                scratchDir.resolve("store"));
     }
 
     /** See {@link ClusterFile#forgetCluster}. */
@@ -215,7 +245,8 @@ final class NodeStorage implements AutoCloseable {
         return settings.config().withValue("aitta.journal.dir", ConfigValueFactory.fromAnyRef(directory.toString()));
     }
 
-    private boolean hasPeers() {
+    /** Whether the cached topology has other nodes. */
+    boolean hasPeers() {
         return new ClusterFile(dataDir)
                 .cachedTopology()
                 .filter(topology -> topology.nodes().size() > 1)
@@ -271,6 +302,7 @@ final class NodeStorage implements AutoCloseable {
             } else {
                 moveInto(journalDir.resolve(name), Journal::isOwnFile);
             }
+            Files.deleteIfExists(dataDir.resolve(LOST));
             Rebuild.markApplied(dataDir);
         } catch (IOException e) {
             throw new UncheckedIOException("the old files in " + dataDir + " cannot be set aside: " + e, e);

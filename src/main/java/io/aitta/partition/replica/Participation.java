@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
+import java.util.Optional;
 
 /** Whether the replicas of this node may take part in their Raft groups. Thread-safe. */
 public final class Participation {
@@ -9,6 +10,7 @@ public final class Participation {
     private volatile boolean suspended;
     private volatile boolean fenced;
     private volatile boolean isDiskRestored;
+    private volatile Optional<String> writeRejection = Optional.empty();
 
     public Participation(LocalReplicas replicas) {
         this.replicas = replicas;
@@ -28,6 +30,21 @@ public final class Participation {
 
     public boolean isSuspended() {
         return suspended;
+    }
+
+    /**
+     * Makes the primaries reject writes until the node restarts. {@link #suspend} is not enough for that, because the
+     * only voter of a group commits without messages. Writes to {@code _meta} pass, because a backup needs them.
+     *
+     * @param why a message for clients
+     */
+    public void rejectWrites(String why) {
+        writeRejection = Optional.of(why);
+    }
+
+    /** Why the primaries reject writes; empty if they take writes. */
+    public Optional<String> writeRejection() {
+        return writeRejection;
     }
 
     /**

@@ -125,7 +125,8 @@ public record ReplicaWiring(
                 resources.pacer(),
                 resources.roundTrips(),
                 resources.disks(),
-                resources.stalls());
+                resources.stalls(),
+                resources.participation());
         return new WaitingRequests(local, timers, state, reads, routes(), peers.health(), resources.clock(), flow);
     }
 

@@ -51,7 +51,8 @@ final class WaitingRequests {
             WritePacer pacer,
             RoundTrips roundTrips,
             DiskSpaceTracker disks,
-            StallDetector stalls) {}
+            StallDetector stalls,
+            Participation participation) {}
 
     private static final Duration TICK = Duration.ofMillis(20);
     /** After this many hops, requests pause before they are forwarded, because the nodes disagree about the primary. */
@@ -155,6 +156,11 @@ final class WaitingRequests {
 
     /** Proposes the next batch of the waiting writes, or arranges for the end of their delay. */
     private void proposeUnlessDelayed(Status status) {
+        var rejection = flow.participation().writeRejection();
+        if (rejection.isPresent() && status.role() == Status.Role.PRIMARY && !id.equals(PartitionId.META)) {
+            writes.drain(write -> write.reject(ErrorReason.DISK_STALLED, rejection.get()));
+            return;
+        }
         var delay = delayByLog(status);
         if (delay == null) {
             rejectGrowthIfDiskIsFull(status);

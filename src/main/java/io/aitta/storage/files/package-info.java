@@ -1,5 +1,5 @@
 /**
- * Notices files of the store and the journal that another program has deleted or replaced, and restores them from open
- * descriptors. Start with {@link io.aitta.storage.files.LiveFiles}.
+ * Notices files of the store and the journal that another program has deleted or replaced. Start with
+ * {@link io.aitta.storage.files.LiveFiles}.
  */
 package io.aitta.storage.files;

@@ -178,7 +178,7 @@ public final class BackupCreator {
                 topology.getEpoch());
     }
 
-    private Optional<BackupLog.LogPosition> endOfLog() throws IOException {
+    private Optional<LogPosition> endOfLog() throws IOException {
         var log = repository.log();
         try {
             return log.head(log.list()).map(BackupLog.Head::mark);
@@ -238,13 +238,6 @@ public final class BackupCreator {
         if (free < 2 * storeBytes) {
             progress.warn(sizes + "; their backup may need twice as much");
         }
-    }
-
-    /** Whether a table is a loaded generation that has replaced the table with this name and creation epoch. */
-    static boolean succeeds(Table table, String name, long epoch) {
-        return table.getName().equals(name)
-                && table.getCreatedEpoch() > epoch
-                && !table.getLoadSource().isEmpty();
     }
 
     static ClusterData clusterData(BackupSource source) {

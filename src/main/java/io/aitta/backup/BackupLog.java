@@ -143,9 +143,6 @@ public final class BackupLog {
         }
     }
 
-    /** The newest batch of the log at some moment, with the fields of its {@link Header} that a manifest needs. */
-    public record LogPosition(long batch, long group, long bytesBefore, long readMillis, long steadyMillis) {}
-
     /**
      * The end of the log.
      *

@@ -70,7 +70,7 @@ public final class BackupRepository implements Closeable {
             Manifest.Scope scope,
             List<TableBackup> tables,
             BackupFormat format,
-            Optional<BackupLog.LogPosition> logStart,
+            Optional<LogPosition> logStart,
             long topologyEpoch) {
         StartedRun {
             checkDirectory(directory);

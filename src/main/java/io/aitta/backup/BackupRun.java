@@ -106,7 +106,7 @@ final class BackupRun {
         for (Table table : topology.getTablesList()) {
             String name = table.getName();
             Long epoch = epochs.get(name);
-            if (epoch != null && BackupCreator.succeeds(table, name, epoch)) {
+            if (epoch != null && PartitionBackup.succeeds(table, name, epoch)) {
                 countSwitch(name);
                 progress.warn("table '" + name + "' was replaced during the backup, and is copied again");
                 storage.deleteDirectory(Manifest.directoryOf(begun.directory(), name, epoch));

@@ -113,6 +113,6 @@ record FullBackups(BackupRepository repository, BackupSource source, Scope scope
                 && begun.tables().stream().allMatch(wanted -> topology.getTablesList().stream()
                         .anyMatch(table ->
                                 table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch()
-                                        || BackupCreator.succeeds(table, wanted.name(), wanted.epoch()))));
+                                        || PartitionBackup.succeeds(table, wanted.name(), wanted.epoch()))));
     }
 }

@@ -61,7 +61,7 @@ public final class LogBatch {
      */
     public record Gap(long lastBatch, long fromMillis, long nextBatch, long toMillis, List<String> tables) {
         /** Whether the gap had ended when a backup began, so that the gap does not separate it from later batches. */
-        boolean precedes(Optional<BackupLog.LogPosition> backupStart, long startedMillis) {
+        boolean precedes(Optional<LogPosition> backupStart, long startedMillis) {
             if (nextBatch == 0) {
                 return backupStart.isPresent() || toMillis <= startedMillis;
             }

@@ -4,7 +4,6 @@ import static com.google.common.base.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import io.aitta.backup.BackupLog.LogPosition;
 import io.aitta.common.Names;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;

@@ -116,6 +116,13 @@ final class PartitionBackup {
         pause(timeout.firstPause().toMillis());
     }
 
+    /** Whether a table is a loaded generation that has replaced the table with this name and creation epoch. */
+    static boolean succeeds(Table table, String name, long epoch) {
+        return table.getName().equals(name)
+                && table.getCreatedEpoch() > epoch
+                && !table.getLoadSource().isEmpty();
+    }
+
     static boolean isRetryable(AittaException failure) {
         return !(failure instanceof Rejected rejected)
                 || rejected.kind() == Rejected.Kind.EXHAUSTED
@@ -331,7 +338,7 @@ final class PartitionBackup {
         private boolean wasSwitched() {
             try {
                 return source.topology().getTablesList().stream()
-                        .anyMatch(now -> BackupCreator.succeeds(now, table.getName(), table.getCreatedEpoch()));
+                        .anyMatch(now -> succeeds(now, table.getName(), table.getCreatedEpoch()));
             } catch (AittaException unknown) {
                 return false;
             }

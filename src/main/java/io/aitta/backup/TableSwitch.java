@@ -48,7 +48,7 @@ public record TableSwitch(
     }
 
     /** Whether the log followed the new generation when a backup began, so that it has all changes that the backup lacks. */
-    boolean isAttachedAt(Optional<BackupLog.LogPosition> backupStart) {
+    boolean isAttachedAt(Optional<LogPosition> backupStart) {
         return attachedIn != 0
                 && backupStart.isPresent()
                 && attachedIn <= backupStart.get().batch();

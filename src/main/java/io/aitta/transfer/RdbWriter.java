@@ -69,7 +69,7 @@ public final class RdbWriter implements AutoCloseable {
     }
 
     private final FileChannel file;
-    private final ElementSpool spool;
+    private final SpooledSections spool;
     private final Dialect dialect;
     private final Limits limits;
     private final long nowMillis;
@@ -101,7 +101,7 @@ public final class RdbWriter implements AutoCloseable {
         this.limits = limits;
         this.nowMillis = nowMillis;
         this.listener = listener;
-        spool = new ElementSpool(temporary, limits.bufferedBytes);
+        spool = new SpooledSections(temporary, limits.bufferedBytes);
     }
 
     /** Sets the database of the following keys. */

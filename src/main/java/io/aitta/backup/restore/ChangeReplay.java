@@ -58,7 +58,7 @@ final class ChangeReplay {
      * @param logged the changes from the log that follow that file; empty if no log is used
      * @param untilIndex changes with a higher log index are left out
      */
-    record Part(SlotRange slots, Optional<BackupFile> full, Optional<ChangeSpool> logged, long untilIndex) {
+    record Part(SlotRange slots, Optional<BackupFile> full, Optional<StagedChanges> logged, long untilIndex) {
         static final long ALL_CHANGES = Long.MAX_VALUE;
 
         /** What this part has of a range of slots. */
@@ -72,7 +72,7 @@ final class ChangeReplay {
                     .flatMap(file -> SegmentEvents.segmentsOf(file, true).stream())
                     .mapToLong(Segment::events)
                     .sum();
-            return inFile + logged.map(ChangeSpool::events).orElse(0L);
+            return inFile + logged.map(StagedChanges::events).orElse(0L);
         }
     }
 
@@ -80,7 +80,7 @@ final class ChangeReplay {
     private final Path temporary;
     private final SlotRange slots;
     private final Optional<BackupFile> file;
-    private final Optional<ChangeSpool> logged;
+    private final Optional<StagedChanges> logged;
     private final long untilIndex;
     private final LongConsumer progress;
     private final ChangedKeys changed;

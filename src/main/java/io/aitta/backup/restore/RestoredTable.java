@@ -61,7 +61,7 @@ record RestoredTable(TableBackup backup, String name, int partitions, List<Part>
 
     private long recoveryEpoch() {
         long term = files().mapToLong(stored -> stored.file().term()).max().orElse(0);
-        long version = logs().mapToLong(ChangeSpool::highestVersion).max().orElse(0);
+        long version = logs().mapToLong(StagedChanges::highestVersion).max().orElse(0);
         return Math.max(RecoveryEpochs.ofTerm(term), RecoveryEpochs.ofRevision(version));
     }
 
@@ -71,7 +71,7 @@ record RestoredTable(TableBackup backup, String name, int partitions, List<Part>
                 + filesOf(parts.stream().filter(part -> part.changes() > 0))
                         .mapToLong(RestoredTable::bytesOfRows)
                         .sum()
-                + logs().mapToLong(ChangeSpool::bytes).sum();
+                + logs().mapToLong(StagedChanges::bytes).sum();
     }
 
     List<Part> partsWithin(SlotRange slots) {
@@ -92,7 +92,7 @@ record RestoredTable(TableBackup backup, String name, int partitions, List<Part>
         return parts.flatMap(part -> part.full().stream()).distinct();
     }
 
-    private Stream<ChangeSpool> logs() {
+    private Stream<StagedChanges> logs() {
         return parts.stream().flatMap(part -> part.logged().stream()).distinct();
     }
 }

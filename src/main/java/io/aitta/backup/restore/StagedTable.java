@@ -34,7 +34,7 @@ final class StagedTable {
      *
      * @param file empty for a table that was created after the backup
      */
-    private record Part(Optional<PartitionFile> file, ChangeSpool changes) {}
+    private record Part(Optional<PartitionFile> file, StagedChanges changes) {}
 
     private static final long NOT_COMPARED = -1;
 
@@ -94,11 +94,11 @@ final class StagedTable {
         this.inBackup = base.table(table.name(), table.epoch());
         this.definition = table;
         if (inBackup.isEmpty()) {
-            parts.put(0, new Part(Optional.empty(), new ChangeSpool(SlotRange.ALL, newFile)));
+            parts.put(0, new Part(Optional.empty(), new StagedChanges(SlotRange.ALL, newFile)));
         } else {
             for (var file : inBackup.get().files()) {
-                var spool = new ChangeSpool(file.slots(), newFile);
-                parts.put(file.slots().first(), new Part(Optional.of(file), spool));
+                var changes = new StagedChanges(file.slots(), newFile);
+                parts.put(file.slots().first(), new Part(Optional.of(file), changes));
             }
             partitions = parts.size();
         }
@@ -228,7 +228,7 @@ final class StagedTable {
     /** Stages the changes that the backup lacks and that precede the end of the restore. */
     void add(Stream stream, List<Event> changes, Predicate<Event> isBeforeEnd) {
         forkCheck.ifPresent(check -> check.see(stream, changes));
-        var byPart = new LinkedHashMap<ChangeSpool, List<Event>>();
+        var byPart = new LinkedHashMap<StagedChanges, List<Event>>();
         for (Event change : changes) {
             var slots = change.getKind() == Event.Kind.KIND_RANGE_DELETED
                     ? new SlotRange(change.getFirstSlot(), change.getLastSlot())
@@ -240,14 +240,14 @@ final class StagedTable {
                 }
                 if (isBeforeEnd.test(change)) {
                     transactions.include(change);
-                    byPart.computeIfAbsent(part.changes(), spool -> new ArrayList<>())
+                    byPart.computeIfAbsent(part.changes(), first -> new ArrayList<>())
                             .add(change);
                 } else {
                     transactions.exclude(change);
                 }
             }
         }
-        byPart.forEach(ChangeSpool::append);
+        byPart.forEach(StagedChanges::append);
     }
 
     /** Notes how far the batch that was just staged has brought this table. */

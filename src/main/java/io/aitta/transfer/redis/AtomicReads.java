@@ -12,7 +12,7 @@ import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.StringParts;
 import io.aitta.proto.v1.ValueType;
-import io.aitta.transfer.ElementSpool;
+import io.aitta.transfer.SpooledSections;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.RowSplitter;
 import io.aitta.transfer.redis.RedisSource.Key;
@@ -155,7 +155,7 @@ final class AtomicReads {
 
     /** Returns false, and passes on nothing, if the key has changed while it was read. */
     private boolean readWatched(ByteString name, Consumer<Row> rows) throws IOException {
-        try (var spool = new ElementSpool(Files.createTempFile(directory, "aitta-", ".key"), MAX_BUFFERED_BYTES)) {
+        try (var spool = new SpooledSections(Files.createTempFile(directory, "aitta-", ".key"), MAX_BUFFERED_BYTES)) {
             requireTransactions(
                     redis.pipeline(List.of(Element.of("WATCH", name))).get(0));
             long reconnects = redis.reconnects();

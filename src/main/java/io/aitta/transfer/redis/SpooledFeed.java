@@ -1,13 +1,17 @@
 package io.aitta.transfer.redis;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
+import io.aitta.transfer.Spool;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -30,15 +34,15 @@ final class SpooledFeed implements ImportHost.Feed {
 
     private final Socket socket;
     private final Path directory;
-    private final Spool spool;
+    private final Backlog backlog;
     private final InputStream in;
     private volatile @Nullable List<ByteString> heartbeat;
 
     private SpooledFeed(Socket socket, Path directory) throws IOException {
         this.socket = socket;
         this.directory = directory;
-        spool = new Spool(directory);
-        in = new BufferedInputStream(spool, BUFFER_BYTES);
+        backlog = new Backlog(new Spool(Files.createTempFile(directory, "aitta-", ".spool")));
+        in = new BufferedInputStream(backlog, BUFFER_BYTES);
     }
 
     /** @param directory where the temporary file is created */
@@ -57,7 +61,7 @@ final class SpooledFeed implements ImportHost.Feed {
 
     @Override
     public boolean await(long millis) throws IOException {
-        return in.available() > 0 || spool.await(millis);
+        return in.available() > 0 || backlog.await(millis);
     }
 
     @Override
@@ -92,9 +96,9 @@ final class SpooledFeed implements ImportHost.Feed {
                     repeat(command);
                 }
             }
-            spool.end(new IOException("Redis has sent nothing for " + SILENCE.toSeconds() + " s"));
+            backlog.end(new IOException("Redis has sent nothing for " + SILENCE.toSeconds() + " s"));
         } catch (IOException e) {
-            spool.end(e);
+            backlog.end(e);
         }
     }
 
@@ -109,7 +113,7 @@ final class SpooledFeed implements ImportHost.Feed {
             throw new EOFException("Redis has closed the connection");
         }
         try {
-            spool.append(ByteBuffer.wrap(buffer, 0, count));
+            backlog.append(ByteBuffer.wrap(buffer, 0, count));
         } catch (IOException e) {
             throw new IOException("what Redis sends cannot be kept in '" + directory + "': " + e.getMessage());
         }
@@ -118,8 +122,83 @@ final class SpooledFeed implements ImportHost.Feed {
 
     @Override
     public void close() throws IOException {
-        try (spool) {
+        try (backlog) {
             socket.close();
+        }
+    }
+
+    /** The bytes that have arrived and are not read yet. The spool is cleared whenever the reader has caught up. */
+    private static final class Backlog extends InputStream {
+        private final Spool spool;
+
+        @GuardedBy("this")
+        private long readPosition;
+
+        /** The exception that the reader gets after the last byte; null while more bytes may come. */
+        @GuardedBy("this")
+        private @Nullable IOException end;
+
+        Backlog(Spool spool) {
+            this.spool = spool;
+        }
+
+        synchronized void append(ByteBuffer bytes) throws IOException {
+            spool.append(bytes);
+            notifyAll();
+        }
+
+        synchronized void end(IOException reason) {
+            end = reason;
+            notifyAll();
+        }
+
+        /** Returns whether a read would not block, after waiting at most this long for that. */
+        @SuppressWarnings("WaitNotInLoop") // A spurious wakeup only shortens the wait.
+        synchronized boolean await(long millis) throws InterruptedIOException {
+            try {
+                if (millis > 0 && !isReadable()) {
+                    wait(millis);
+                }
+                return isReadable();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new InterruptedIOException("interrupted");
+            }
+        }
+
+        @GuardedBy("this")
+        private boolean isReadable() {
+            return readPosition < spool.size() || end != null;
+        }
+
+        @Override
+        public synchronized int read(byte[] buffer, int from, int length) throws IOException {
+            while (!isReadable()) {
+                await(Long.MAX_VALUE);
+            }
+            if (readPosition == spool.size()) {
+                throw end;
+            }
+            int count = (int) Math.min(length, spool.size() - readPosition);
+            spool.read(readPosition, ByteBuffer.wrap(buffer, from, count));
+            readPosition += count;
+            if (readPosition == spool.size()) {
+                spool.clear();
+                readPosition = 0;
+            }
+            return count;
+        }
+
+        @Override
+        public int read() throws IOException {
+            var one = new byte[1];
+            read(one, 0, 1);
+            return one[0] & 0xff;
+        }
+
+        @Override
+        public void close() throws IOException {
+            spool.close();
         }
     }
 }

@@ -3,47 +3,38 @@ package io.aitta.transfer;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rdb.Section;
 import io.aitta.kv.types.Element;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
 /**
  * Holds the sections of one value, which may be larger than the heap. When their elements exceed a limit, each section
- * appends its elements to a temporary file, as one block. Memory then has only the position of each block: 4 MB for a
+ * appends its elements to a {@link Spool}, as one block. Memory then has only the position of each block: 4 MB for a
  * list of 1 TB. The sections throw {@link UncheckedIOException} if the file fails. Not thread-safe.
  */
-public final class ElementSpool implements AutoCloseable {
+public final class SpooledSections implements AutoCloseable {
     /** The size of a {@link Block} in memory, with its reference. */
     private static final int BLOCK_HEAP_BYTES = 32;
 
     private record Block(long position, int bytes) {}
 
-    private final FileChannel file;
+    private final Spool spool;
     private final long maxBufferedBytes;
 
     /** The sections that have elements in memory. */
     private final List<Spooled> buffering = new ArrayList<>();
 
     private long bufferedBytes;
-    private long fileBytes;
     private long blockCount;
 
     /** @param maxBufferedBytes counted by {@link Element#bytes}. The smallest elements take seven times that in the heap */
-    public ElementSpool(Path path, long maxBufferedBytes) throws IOException {
+    public SpooledSections(Path path, long maxBufferedBytes) throws IOException {
         this.maxBufferedBytes = maxBufferedBytes;
-        file = FileChannel.open(
-                path,
-                StandardOpenOption.CREATE,
-                StandardOpenOption.READ,
-                StandardOpenOption.WRITE,
-                StandardOpenOption.DELETE_ON_CLOSE);
+        spool = new Spool(path);
     }
 
     public Section newSection() {
@@ -57,18 +48,15 @@ public final class ElementSpool implements AutoCloseable {
 
     /** Frees the space of all sections, which must not be used again. */
     public void clear() throws IOException {
-        if (fileBytes > 0) {
-            file.truncate(0);
-        }
+        spool.clear();
         buffering.clear();
         bufferedBytes = 0;
-        fileBytes = 0;
         blockCount = 0;
     }
 
     @Override
     public void close() throws IOException {
-        file.close();
+        spool.close();
     }
 
     private Block write(List<Element> elements) throws IOException {
@@ -79,21 +67,15 @@ public final class ElementSpool implements AutoCloseable {
             bytes.putInt(element.items().size());
             element.items().forEach(item -> item.copyTo(bytes.putInt(item.size())));
         }
-        var block = new Block(fileBytes, bytes.flip().remaining());
-        while (bytes.hasRemaining()) {
-            fileBytes += file.write(bytes, fileBytes);
-        }
+        var block = new Block(spool.size(), bytes.flip().remaining());
+        spool.append(bytes);
         blockCount++;
         return block;
     }
 
     private void read(Block block, Consumer<Element> receiver) throws IOException {
         var bytes = ByteBuffer.allocate(block.bytes);
-        while (bytes.hasRemaining()) {
-            if (file.read(bytes, block.position + bytes.position()) < 0) {
-                throw new EOFException("the temporary file is truncated");
-            }
-        }
+        spool.read(block.position, bytes);
         bytes.flip();
         while (bytes.hasRemaining()) {
             var items = new ByteString[bytes.getInt()];

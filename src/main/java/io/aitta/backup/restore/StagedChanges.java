@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * file is open only while it is used, because a restore may have thousands of such files. After the last append, any threads
  * may read it.
  */
-final class ChangeSpool {
+final class StagedChanges {
     private final SlotRange slots;
     private final Supplier<Path> newFile;
 
@@ -49,7 +49,7 @@ final class ChangeSpool {
     private Predicate<Event> isKept = change -> true;
 
     /** @param newFile returns an unused path in the temporary directory */
-    ChangeSpool(SlotRange slots, Supplier<Path> newFile) {
+    StagedChanges(SlotRange slots, Supplier<Path> newFile) {
         this.slots = slots;
         this.newFile = newFile;
         cuts.add(slots.first());

@@ -57,7 +57,8 @@ public final class AittaNode implements AutoCloseable {
 
     private AittaNode(Settings settings, DataDirectory directory, PortReservation reservation, boolean isTemporary) {
         this.reservation = reservation;
-        node = Node.start(reservation.applyTo(settings), directory, settings.node().clusterPort() != 0, storage -> {});
+        node = Node.start(
+                reservation.applyTo(settings), directory, settings.node().clusterPort() != 0, storage -> {});
         ports = node.ports();
         // Clients and other nodes remember the ports, so a restart must not choose free ones again.
         this.settings = settings.with(ports.asSettings());
@@ -92,7 +93,8 @@ public final class AittaNode implements AutoCloseable {
 
     private void supervise(DataDirectory directory, boolean isTemporary) {
         try {
-            try (directory; reservation) {
+            try (directory;
+                    reservation) {
                 runUntilStopped(directory);
             } finally {
                 if (isTemporary) {

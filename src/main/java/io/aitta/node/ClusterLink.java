@@ -73,7 +73,8 @@ record ClusterLink(
         base.opened(view.subscribe(topology -> monitor.setDistant(new Regions(topology).distantNodes())));
         var incomingCalls = new IncomingCalls(
                 base.self(),
-                IncomingCalls.Identity.of(base.startupState().hasFixedPort(), !node.id().isEmpty()),
+                IncomingCalls.Identity.of(
+                        base.startupState().hasFixedPort(), !node.id().isEmpty()),
                 file.knownCluster().map(KnownCluster::clusterId).orElse(""),
                 view::current,
                 () -> monitor.members().size(),

@@ -93,7 +93,9 @@ final class LostFileRecovery implements AutoCloseable {
         dataDir = base.directory().path();
         var storage = base.storage();
         files = new LiveFiles(() -> Stream.of(
-                        storage.journal().liveFiles(), storage.store().liveFiles(), List.of(dataDir.resolve("node.json")))
+                        storage.journal().liveFiles(),
+                        storage.store().liveFiles(),
+                        List.of(dataDir.resolve("node.json")))
                 .flatMap(List::stream)
                 .toList());
         indexes = new LiveFiles(storage.journal()::indexFiles);
@@ -174,7 +176,8 @@ final class LostFileRecovery implements AutoCloseable {
         var participation = base.resources().participation();
         participation.rejectWrites(message);
         boolean isSingle = link.view().current().nodes().size() == 1;
-        boolean keepsVoting = !isSingle && lost.stream().allMatch(file -> file.startsWith(base.storage().storeDir()));
+        boolean keepsVoting = !isSingle
+                && lost.stream().allMatch(file -> file.startsWith(base.storage().storeDir()));
         if (!keepsVoting) {
             participation.suspend();
         }

@@ -77,7 +77,8 @@ final class Node implements AutoCloseable {
      * @param hasFixedPort false if the cluster port has just been chosen among the free ports
      * @param preparation see {@link End.Restart}
      */
-    static Node start(Settings settings, DataDirectory directory, boolean hasFixedPort, Consumer<NodeStorage> preparation) {
+    static Node start(
+            Settings settings, DataDirectory directory, boolean hasFixedPort, Consumer<NodeStorage> preparation) {
         LibraryVersions.check().ifPresent(problem -> {
             throw new ConfigException(problem);
         });

@@ -79,11 +79,19 @@ record NodeBase(
      * @param hasFixedPort false if the cluster port has just been chosen among the free ports
      */
     record StartupState(
-            Optional<ForcedRecovery> forcing, boolean hasData, boolean hasOrphanedBinlogs, long reserveBytes, boolean hasFixedPort) {}
+            Optional<ForcedRecovery> forcing,
+            boolean hasData,
+            boolean hasOrphanedBinlogs,
+            long reserveBytes,
+            boolean hasFixedPort) {}
 
     /** @param preparation see {@link End.Restart} */
     static NodeBase open(
-            Settings settings, DataDirectory directory, Lifecycle lifecycle, boolean hasFixedPort, Consumer<NodeStorage> preparation) {
+            Settings settings,
+            DataDirectory directory,
+            Lifecycle lifecycle,
+            boolean hasFixedPort,
+            Consumer<NodeStorage> preparation) {
         ClusterVersionFile.requireSupportedIfMissing(
                 directory.path(),
                 () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
@@ -106,7 +114,8 @@ record NodeBase(
                 Optional.of(forced).filter(recovery -> recovery.isDue(storage)),
                 storage.hasData(),
                 storage.markOrphanedBinlogs(),
-                reserveOf(sections.health(), storage), hasFixedPort);
+                reserveOf(sections.health(), storage),
+                hasFixedPort);
         if (startupState.hasOrphanedBinlogs() || storage.isScratch()) {
             resources.participation().suspend();
         }

@@ -34,7 +34,11 @@ final class PortReservation implements AutoCloseable {
         String forNodes = NodeSystem.bindHost(settings.config(), settings.node());
         for (String key : Ports.FREE.asSettings().keySet()) {
             if (isAnyPort(settings, key)) {
-                reserve(key, key.startsWith("aitta.node.") ? forNodes : settings.node().bind());
+                reserve(
+                        key,
+                        key.startsWith("aitta.node.")
+                                ? forNodes
+                                : settings.node().bind());
             }
         }
     }

@@ -3,7 +3,10 @@ package io.aitta.transfer;
 import com.google.common.base.Suppliers;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
 import io.aitta.client.ScanEntry;
+import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
 import io.aitta.kv.redis.DumpCommands;
 import io.aitta.kv.rows.ValueTypes;
@@ -37,6 +40,16 @@ public record TableRows(
         implements Pump.Source<Object> {
     /** A reply of PTTL. */
     private static final long NEVER_EXPIRES = -1;
+
+    /** Whether a scan finds any key. A page can be empty although later pages are not. */
+    public static boolean hasKeys(AittaTable table) {
+        var page = new ScanPage(List.of(), ByteString.EMPTY);
+        do {
+            page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
+                    .await();
+        } while (page.entries().isEmpty() && !page.isLast());
+        return !page.entries().isEmpty();
+    }
 
     /** @throws AittaException if a page cannot be fetched */
     @Override

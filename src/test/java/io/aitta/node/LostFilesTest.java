@@ -132,8 +132,11 @@ class LostFilesTest {
     }
 
     private static void awaitThreeReplicas(AittaNode node) {
-        await("each partition has three voters", node, () -> node.current().link().view().current().partitions().stream()
-                .allMatch(partition -> partition.voters().size() == 3));
+        await(
+                "each partition has three voters",
+                node,
+                () -> node.current().link().view().current().partitions().stream()
+                        .allMatch(partition -> partition.voters().size() == 3));
         succeeds(node, "wait-healthy --timeout 90s");
     }
 

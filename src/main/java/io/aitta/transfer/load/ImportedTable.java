@@ -1,14 +1,10 @@
 package io.aitta.transfer.load;
 
 import com.google.common.util.concurrent.Uninterruptibles;
-import com.google.protobuf.ByteString;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Consistency;
-import io.aitta.client.KeyRange;
-import io.aitta.client.ScanOptions;
-import io.aitta.client.ScanPage;
 import io.aitta.common.Backoff;
 import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
@@ -24,6 +20,7 @@ import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableLoad;
 import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.IndexDefinitions;
+import io.aitta.transfer.TableRows;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -175,14 +172,14 @@ final class ImportedTable {
 
     private boolean hasKeys() {
         try {
-            return find().isPresent() && scanFindsKey();
+            return find().isPresent() && TableRows.hasKeys(table);
         } catch (AittaException failure) {
             // An import whose node has died during the switch leaves the table sealed.
             if (failure.reason() != ErrorReason.TABLE_PAUSED) {
                 throw failure;
             }
             unfinishedLoad().filter(load -> isImport(load.getTable())).ifPresent(this::unseal);
-            return scanFindsKey();
+            return TableRows.hasKeys(table);
         }
     }
 
@@ -193,15 +190,6 @@ final class ImportedTable {
                 // No table has this epoch, so no new load begins if that one has just ended.
                 .setReplacesEpoch(Long.MAX_VALUE);
         unlessRejected(ErrorReason.LOAD_CONFLICT, () -> loads.begin(resume.build()));
-    }
-
-    private boolean scanFindsKey() {
-        var page = new ScanPage(List.of(), ByteString.EMPTY);
-        do {
-            page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
-                    .await();
-        } while (page.entries().isEmpty() && !page.isLast());
-        return !page.entries().isEmpty();
     }
 
     /**

@@ -4,13 +4,11 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaTable;
-import io.aitta.client.KeyRange;
-import io.aitta.client.ScanOptions;
-import io.aitta.client.ScanPage;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.IndexDefinitions;
 import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.Sidecar;
+import io.aitta.transfer.TableRows;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -96,12 +94,7 @@ final class LocalImportHost implements ImportHost {
 
         @Override
         public boolean hasKeys() {
-            var page = new ScanPage(List.of(), ByteString.EMPTY);
-            do {
-                page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
-                        .await();
-            } while (page.entries().isEmpty() && !page.isLast());
-            return !page.entries().isEmpty();
+            return TableRows.hasKeys(table);
         }
     }
 

@@ -64,7 +64,7 @@ public final class BackupRepository implements Closeable {
             boolean full,
             Manifest.Scope scope,
             List<TableBackup> tables,
-            Optional<BackupLog.LogPosition> logStart,
+            Optional<LogPosition> logStart,
             long topologyEpoch) {
         StartedRun {
             checkDirectory(directory);

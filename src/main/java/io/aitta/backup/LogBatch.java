@@ -65,7 +65,7 @@ public final class LogBatch {
          * Whether the gap had ended when a full or incremental backup began. If so, a restore can start from that
          * backup and replay the log without meeting this gap.
          */
-        boolean precedes(Optional<BackupLog.LogPosition> backupStart, long startedMillis) {
+        boolean precedes(Optional<LogPosition> backupStart, long startedMillis) {
             if (nextBatch == 0) {
                 return backupStart.isPresent() || toMillis <= startedMillis;
             }

@@ -70,11 +70,15 @@ final class Node implements AutoCloseable {
      * @throws ConfigException if a setting is invalid, a library's version is unsupported, or a port cannot be opened
      */
     static Node start(Settings settings, DataDirectory directory) {
-        return start(settings, directory, storage -> {});
+        return start(settings, directory, true, storage -> {});
     }
 
-    /** @param preparation see {@link End.Restart} */
-    static Node start(Settings settings, DataDirectory directory, Consumer<NodeStorage> preparation) {
+    /**
+     * @param hasFixedPort false if the cluster port has just been chosen among the free ports
+     * @param preparation see {@link End.Restart}
+     */
+    static Node start(
+            Settings settings, DataDirectory directory, boolean hasFixedPort, Consumer<NodeStorage> preparation) {
         LibraryVersions.check().ifPresent(problem -> {
             throw new ConfigException(problem);
         });
@@ -89,7 +93,7 @@ final class Node implements AutoCloseable {
         }
         var lifecycle = new Lifecycle();
         try {
-            return new Node(NodeBase.open(settings, directory, lifecycle, preparation));
+            return new Node(NodeBase.open(settings, directory, lifecycle, hasFixedPort, preparation));
         } catch (Throwable failure) {
             lifecycle.close();
             Throwables.throwIfUnchecked(failure);
@@ -201,7 +205,8 @@ final class Node implements AutoCloseable {
 
     /** See {@link AittaNode#abort}. {@link #awaitEnd} waits for the end. */
     void abort() {
-        lifecycle.abort();
+        base.storage().store().skipFlushAtClose();
+        lifecycle.abort(new End.Stopped());
     }
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
@@ -223,6 +228,6 @@ final class Node implements AutoCloseable {
     @Override
     public void close() {
         lifecycle.close();
-        lostFiles.ifPresent(LostFileRecovery::requireRestored);
+        lostFiles.ifPresent(LostFileRecovery::requireRebuildable);
     }
 }

@@ -118,7 +118,7 @@ public record RequestValidator(LimitSettings limits) {
      *
      * @throws ApiException if it is too large
      */
-    byte[] requireFits(byte[] operation) {
+    public byte[] requireFits(byte[] operation) {
         atMost(
                 limits.requestBytes(),
                 operation.length,

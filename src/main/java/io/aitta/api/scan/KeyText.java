@@ -11,7 +11,7 @@ import java.util.HexFormat;
  * Converts bytes to displayable text and back. Printable text stays as it is, except that a backslash becomes
  * {@code \\}. If the bytes are not printable text, each of them becomes {@code \xHH}.
  */
-final class KeyText {
+public final class KeyText {
     private KeyText() {}
 
     /**
@@ -19,7 +19,7 @@ final class KeyText {
      *
      * @param maxBytes input beyond this length is left out
      */
-    static String write(ByteString bytes, int maxBytes) {
+    public static String write(ByteString bytes, int maxBytes) {
         ByteString shown = bytes.size() <= maxBytes ? bytes : wholeCharacters(bytes, maxBytes);
         if (shown.isValidUtf8()) {
             String text = shown.toStringUtf8();
@@ -55,7 +55,7 @@ final class KeyText {
      *
      * @throws ApiException naming {@code field} if a backslash is followed by anything but a backslash or xHH
      */
-    static ByteString read(String text, String field) {
+    public static ByteString read(String text, String field) {
         var bytes = ByteString.newOutput(text.length());
         int at = 0;
         while (at < text.length()) {

@@ -57,7 +57,7 @@ public final class Elements {
      * Up to this many rows are deleted one by one, and more with a range tombstone. Range tombstones are avoided for
      * small deletions because each one slows down reads until it is compacted.
      */
-    static final int FEW_ROWS = 128;
+    public static final int FEW_ROWS = 128;
 
     /** Each tombstone repeats the key, so fewer rows are deleted one by one if the key has more than 1 KiB. */
     static final int FEW_ROWS_KEY_BYTES = FEW_ROWS << 10;
@@ -269,7 +269,7 @@ public final class Elements {
      *
      * @param names at least one, distinct and in ascending order
      */
-    List<Optional<ByteString>> getAll(List<ByteString> names) {
+    public List<Optional<ByteString>> getAll(List<ByteString> names) {
         if (packed != null) {
             return names.stream().map(this::get).toList();
         }
@@ -326,7 +326,7 @@ public final class Elements {
      * @param maxRows how many rows to look at; at least 1
      * @param visitor gets the name of a matching row and the number of rows before it, and returns whether to continue
      */
-    void search(Window range, long maxRows, ByteString value, BiPredicate<ByteString, Long> visitor) {
+    public void search(Window range, long maxRows, ByteString value, BiPredicate<ByteString, Long> visitor) {
         long[] passed = {0};
         if (packed != null) {
             visit(
@@ -376,7 +376,7 @@ public final class Elements {
     }
 
     /** Whether {@link #save} would log a change. */
-    boolean isChanged() {
+    public boolean isChanged() {
         return isChanged;
     }
 
@@ -398,7 +398,7 @@ public final class Elements {
      * Like {@link #insert} for all rows of a replacement, which must be too many to be packed. Only rows with other names may
      * be inserted afterwards.
      */
-    void generate(List<GeneratedRows.Section> sections) {
+    public void generate(List<GeneratedRows.Section> sections) {
         checkState(isReplacement && size == 0, "rows are generated for a collection that has some");
         for (var section : sections) {
             size += section.size();
@@ -465,13 +465,13 @@ public final class Elements {
      * @param totalBytes the size of all such rows so far, including the new row
      * @param bytes the size of the new row
      */
-    void hold(long totalBytes, long bytes) {
+    public void hold(long totalBytes, long bytes) {
         keys.rows().requireWritable(totalBytes);
         keys.hold(bytes);
     }
 
     /** Whether the operation may read more rows to restore the shape of an index. */
-    boolean mayReadMore() {
+    public boolean mayReadMore() {
         // After a clear, all rows are among the buffered writes, so reading them costs little.
         return isCleared || keys.rows().mayReadForIndex();
     }

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * queue leaves a trail of them: before its head, and with priorities or a stuck job also between its members. Iteration
  * seeks from extent to extent, and so never enters these trails.
  */
-final class Extents {
+public final class Extents {
     private static final int MAX_EXTENTS = 4;
 
     /**
@@ -57,7 +57,7 @@ final class Extents {
      * @param distance measures the gap between a lower and a higher bound. When there are too many extents, the two
      *     with the narrowest gap are merged
      */
-    Extents(Elements rows, ByteString encoded, ToDoubleBiFunction<ByteString, ByteString> distance) {
+    public Extents(Elements rows, ByteString encoded, ToDoubleBiFunction<ByteString, ByteString> distance) {
         this.rows = rows;
         this.distance = distance;
         for (int at = 0; at < encoded.size(); ) {
@@ -74,7 +74,7 @@ final class Extents {
     }
 
     /** As {@link Elements#visit}. */
-    void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+    public void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
         for (var extent : reverse ? Lists.reverse(extents) : extents) {
             var start = requireNonNull(Comparators.max(from, extent.low(), Elements.ORDER));
             if (rows.visit(start, Comparators.min(to, extent.end(), Elements.ORDER), reverse, visitor)) {
@@ -83,7 +83,7 @@ final class Extents {
         }
     }
 
-    void insert(ByteString name) {
+    public void insert(ByteString name) {
         rows.insert(name, ByteString.EMPTY);
         var bound = bound(name);
         int at = 0;
@@ -105,7 +105,7 @@ final class Extents {
      * @param names at least one, in ascending order
      * @param gapBefore the distance between the name at a position and the previous name
      */
-    void cover(List<ByteString> names, IntToDoubleFunction gapBefore) {
+    public void cover(List<ByteString> names, IntToDoubleFunction gapBefore) {
         var widest = new PriorityQueue<Integer>(Comparator.comparingDouble(gapBefore::applyAsDouble));
         double narrowest = 0;
         for (int i = 1; i < names.size(); i++) {
@@ -137,7 +137,7 @@ final class Extents {
                 extents.get(index).high(), extents.get(index + 1).low());
     }
 
-    void remove(ByteString name) {
+    public void remove(ByteString name) {
         rows.remove(name);
         noteRemoval(name);
     }
@@ -149,7 +149,7 @@ final class Extents {
         removed.add(bound(name));
     }
 
-    void removeConsecutive(List<ByteString> names) {
+    public void removeConsecutive(List<ByteString> names) {
         rows.deleteRange(names.get(0), Elements.after(names.get(names.size() - 1)), names.size());
         names.forEach(this::noteRemoval);
     }
@@ -158,7 +158,7 @@ final class Extents {
      * Shrinks the extents whose first or last row was removed, and returns the encoding of all extents for the
      * collection's metadata.
      */
-    ByteString shrink() {
+    public ByteString shrink() {
         var before = List.copyOf(extents);
         extents.clear();
         for (var extent : before) {

@@ -20,13 +20,13 @@ import org.jspecify.annotations.Nullable;
  * @param sections in the order of their names
  * @param rowKeyOf the row key for a name
  */
-record GeneratedRows(List<Section> sections, Function<ByteString, byte[]> rowKeyOf) implements RowReader {
+public record GeneratedRows(List<Section> sections, Function<ByteString, byte[]> rowKeyOf) implements RowReader {
     /**
      * The rows whose names begin with {@code prefix}, numbered from 0 in the order of their names.
      *
      * @param bytes the size of all names and values
      */
-    record Section(
+    public record Section(
             ByteString prefix, int size, long bytes, IntFunction<ByteString> names, IntFunction<ByteString> values) {}
 
     @Override

@@ -15,11 +15,11 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
 
     /** See {@link Elements#visit}. */
     @FunctionalInterface
-    interface Rows {
+    public interface Rows {
         void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor);
     }
 
-    static Window between(ByteString from, ByteString to) {
+    public static Window between(ByteString from, ByteString to) {
         return new Window(from, to, false, 0, Long.MAX_VALUE);
     }
 
@@ -31,12 +31,12 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
         return new Window(from, to, reverse, skipped, count);
     }
 
-    Window beginningAt(ByteString name, long count) {
+    public Window beginningAt(ByteString name, long count) {
         return new Window(reverse ? from : name, reverse ? Elements.after(name) : to, reverse, 0, count);
     }
 
     /** @param visitor gets name and value, and returns whether to continue */
-    void visit(Rows rows, BiPredicate<ByteString, ByteString> visitor) {
+    public void visit(Rows rows, BiPredicate<ByteString, ByteString> visitor) {
         if (limit == 0) {
             return;
         }
@@ -51,7 +51,7 @@ public record Window(ByteString from, ByteString to, boolean reverse, long offse
      * The name of the row at {@code index} in this window, which has {@code size} rows. The search walks from the
      * nearer end.
      */
-    ByteString nameAt(Rows rows, long index, long size) {
+    public ByteString nameAt(Rows rows, long index, long size) {
         long fromEnd = size - 1 - index;
         var found = new ArrayList<ByteString>(1);
         directed(reverse ^ fromEnd < index)

@@ -468,7 +468,7 @@
               <archive>
                 <!-- 'java -jar' works wherever lib/ lies beside the jar: in target/ and in the distribution. -->
                 <manifest>
-                  <mainClass>io.aitta.cli.Aitta</mainClass>
+                  <mainClass>io.aitta.tools.cli.Aitta</mainClass>
                   <addClasspath>true</addClasspath>
                   <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
                   <classpathPrefix>lib/</classpathPrefix>

@@ -27,7 +27,7 @@
 
   <!-- If the program that reads the output hangs, as a log collector can, lines are dropped. Without this, every thread that logs would
        hang with it. The appender also escapes and cuts each message, so that text from a client cannot forge a line. -->
-  <appender name="async" class="io.aitta.config.EscapingAppender">
+  <appender name="async" class="io.aitta.platform.config.EscapingAppender">
     <queueSize>4096</queueSize>
     <discardingThreshold>0</discardingThreshold>
     <neverBlock>true</neverBlock>

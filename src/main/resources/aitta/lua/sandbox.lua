@@ -1,4 +1,4 @@
--- Builds the environment of scripts: see io.aitta.lua.Sandbox. The argument has the functions that are written in Java.
+-- Builds the environment of scripts: see io.aitta.redis.lua.Sandbox. The argument has the functions that are written in Java.
 -- This file keeps the real globals, and scripts get read-only views of those listed at its end.
 
 for name, fn in pairs(...) do

@@ -6,7 +6,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.security.auth.module.UnixSystem;
-import io.aitta.config.RocksDbLibrary;
+import io.aitta.platform.config.RocksDbLibrary;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -10,7 +10,7 @@ import io.aitta.proto.v1.LoadRequest;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.testkit.AittaExtension;
-import io.aitta.transfer.ToolServices;
+import io.aitta.tools.transfer.ToolServices;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import io.aitta.config.LimitSettings;
+import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;

@@ -2,7 +2,7 @@ package io.aitta.api;
 
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.common.HostPort;
-import io.aitta.security.ConnectionGate;
+import io.aitta.platform.security.ConnectionGate;
 import java.net.InetSocketAddress;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;

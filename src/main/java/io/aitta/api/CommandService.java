@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ExecuteRequest;
@@ -8,7 +9,6 @@ import io.aitta.proto.v1.KeyValue;
 import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoreScriptResponse;
-import io.aitta.security.Role;
 import java.util.concurrent.CompletionStage;
 
 /**

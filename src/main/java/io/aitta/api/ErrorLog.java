@@ -3,7 +3,7 @@ package io.aitta.api;
 import com.google.rpc.Code;
 import io.aitta.common.OutsideText;
 import io.aitta.common.UserSyntax;
-import io.aitta.metrics.Outcome;
+import io.aitta.platform.metrics.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import io.aitta.security.Principal;
+import io.aitta.platform.security.Principal;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.FlowShape;
 import org.apache.pekko.stream.Inlet;

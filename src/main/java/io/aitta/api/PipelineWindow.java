@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import io.aitta.config.LimitSettings;
+import io.aitta.platform.config.LimitSettings;
 
 /**
  * Decides whether a pipeline (a Redis connection or a gRPC stream session) may start another request. Not thread-safe.

@@ -2,11 +2,11 @@ package io.aitta.node;
 
 import io.aitta.api.AbortableSocket;
 import io.aitta.api.TlsLayer;
-import io.aitta.config.BindFailures;
-import io.aitta.config.ConfigException;
-import io.aitta.internals.ArteryListener;
-import io.aitta.security.ConnectionGate;
-import io.aitta.security.NodeTls;
+import io.aitta.platform.config.BindFailures;
+import io.aitta.platform.config.ConfigException;
+import io.aitta.platform.internals.ArteryListener;
+import io.aitta.platform.security.ConnectionGate;
+import io.aitta.platform.security.NodeTls;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;

@@ -1,8 +1,6 @@
 package io.aitta.node;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.Fault;
-import io.aitta.health.HealthMonitor;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.AittaDowningProvider;
 import io.aitta.orchestrator.ClusterJoiner;
@@ -15,7 +13,9 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.replica.host.PrimaryTransfer;
-import io.aitta.search.service.IndexSplitVeto;
+import io.aitta.platform.health.Fault;
+import io.aitta.platform.health.HealthMonitor;
+import io.aitta.redis.search.service.IndexSplitVeto;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.Regions;
 import java.time.Duration;

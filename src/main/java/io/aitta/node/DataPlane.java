@@ -1,6 +1,5 @@
 package io.aitta.node;
 
-import io.aitta.api.pubsub.PubSub;
 import io.aitta.common.HeapShare;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LogWiring;
@@ -20,6 +19,7 @@ import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.redis.pubsub.PubSub;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 

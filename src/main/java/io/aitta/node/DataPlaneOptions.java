@@ -1,6 +1,5 @@
 package io.aitta.node;
 
-import io.aitta.config.LiveSettings;
 import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.host.ReplicaSettings;
@@ -8,6 +7,7 @@ import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.retention.Checkpointer;
 import io.aitta.partition.replica.snapshot.SnapshotSettings;
+import io.aitta.platform.config.LiveSettings;
 import io.aitta.raft.RaftConfig;
 import java.time.Duration;
 

@@ -1,10 +1,10 @@
 package io.aitta.node;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.HealthMonitor;
 import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.transport.PeerNetwork;
+import io.aitta.platform.health.HealthMonitor;
 import io.aitta.raft.Jitter;
 import org.apache.pekko.actor.typed.ActorSystem;
 

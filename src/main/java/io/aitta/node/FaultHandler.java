@@ -1,9 +1,9 @@
 package io.aitta.node;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.health.ClusterHealth.NodeState;
-import io.aitta.health.Fault;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth.NodeState;
+import io.aitta.platform.health.Fault;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;

@@ -9,7 +9,7 @@ import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.RegionFailover;
-import io.aitta.search.service.IndexSplitVeto;
+import io.aitta.redis.search.service.IndexSplitVeto;
 import java.util.concurrent.CompletableFuture;
 
 /**

@@ -1,8 +1,8 @@
 package io.aitta.node;
 
-import io.aitta.health.HealthMonitor;
 import io.aitta.partition.replica.host.PrimaryTransfer;
 import io.aitta.partition.replica.host.PrimaryTransfer.Result;
+import io.aitta.platform.health.HealthMonitor;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

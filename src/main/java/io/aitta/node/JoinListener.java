@@ -4,7 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.FailoverAgent;
-import io.aitta.security.BindAddressValidator;
+import io.aitta.platform.security.BindAddressValidator;
 import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.Optional;

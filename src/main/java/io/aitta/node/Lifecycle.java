@@ -3,9 +3,9 @@ package io.aitta.node;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Invariant;
-import io.aitta.health.Fault;
-import io.aitta.internals.SilentShutdown;
 import io.aitta.partition.replica.host.CriticalActors;
+import io.aitta.platform.health.Fault;
+import io.aitta.platform.internals.SilentShutdown;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

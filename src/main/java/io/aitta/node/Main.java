@@ -1,10 +1,10 @@
 package io.aitta.node;
 
-import io.aitta.config.ConfigException;
-import io.aitta.config.Logback;
-import io.aitta.config.ResourceUnavailableException;
-import io.aitta.config.ServeOptions;
-import io.aitta.config.Settings;
+import io.aitta.platform.config.ConfigException;
+import io.aitta.platform.config.Logback;
+import io.aitta.platform.config.ResourceUnavailableException;
+import io.aitta.platform.config.ServeOptions;
+import io.aitta.platform.config.Settings;
 import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.rocksdb.StoreException;
 import java.io.UncheckedIOException;

@@ -5,23 +5,23 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.MemoryBudget;
 import io.aitta.api.TopologySource;
-import io.aitta.api.redis.server.RedisServer;
 import io.aitta.common.ApiEnums;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
-import io.aitta.health.Fault;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.replica.retention.BinlogRetention;
+import io.aitta.platform.health.Fault;
 import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Table;
 import io.aitta.raft.Status;
+import io.aitta.redis.port.server.RedisServer;
 import io.aitta.storage.journal.Journal;
 import io.aitta.topology.Move;
 import io.aitta.topology.Topology;
@@ -104,7 +104,7 @@ final class NodeMeters {
                 Journal::queuedBytes);
     }
 
-    /** {@link io.aitta.security.Security#certificates} is asked on each scrape, so the metrics follow reloads. */
+    /** {@link io.aitta.platform.security.Security#certificates} is asked on each scrape, so the metrics follow reloads. */
     void ofCertificates(Supplier<List<CertificateExpiry>> certificates) {
         for (CertificateExpiry first : certificates.get()) {
             Supplier<CertificateExpiry> current = () -> certificates.get().stream()

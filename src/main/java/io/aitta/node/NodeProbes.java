@@ -1,8 +1,8 @@
 package io.aitta.node;
 
 import io.aitta.common.PartitionId;
-import io.aitta.config.HealthSettings;
-import io.aitta.health.Fault;
+import io.aitta.platform.config.HealthSettings;
+import io.aitta.platform.health.Fault;
 import io.aitta.raft.Status;
 import java.time.Duration;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package io.aitta.node;
 
-import io.aitta.config.Settings;
+import io.aitta.platform.config.Settings;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

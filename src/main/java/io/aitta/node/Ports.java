@@ -1,8 +1,8 @@
 package io.aitta.node;
 
 import io.aitta.common.HostPort;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.Settings;
+import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.Settings;
 import io.aitta.topology.NodeInfo;
 import java.util.Map;
 import java.util.Optional;

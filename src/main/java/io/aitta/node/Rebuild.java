@@ -3,9 +3,9 @@ package io.aitta.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.aitta.common.PartitionId;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.DurableFile;
-import io.aitta.config.ResourceUnavailableException;
+import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.DurableFile;
+import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.raft.Term;
 import java.io.IOException;
 import java.io.UncheckedIOException;

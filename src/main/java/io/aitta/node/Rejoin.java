@@ -2,13 +2,13 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.NodeSettings;
-import io.aitta.health.Fault;
-import io.aitta.health.HealthMonitor;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.host.ReplicaHost;
+import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.NodeSettings;
+import io.aitta.platform.health.Fault;
+import io.aitta.platform.health.HealthMonitor;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.rules.RejoinRules;
 import java.util.Optional;

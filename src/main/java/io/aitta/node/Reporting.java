@@ -1,10 +1,10 @@
 package io.aitta.node;
 
 import io.aitta.common.HeapShare;
-import io.aitta.config.SettingsReport;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.resources.RoleLog;
+import io.aitta.platform.config.SettingsReport;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeReport;

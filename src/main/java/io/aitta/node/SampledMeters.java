@@ -2,11 +2,11 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.cold.ColdReads;
+import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.storage.rocksdb.Store;

@@ -3,7 +3,7 @@ package io.aitta.node;
 import static io.aitta.proto.v1.ClusterEventKind.CLUSTER_EVENT_KIND_LOAD;
 import static io.aitta.proto.v1.ClusterEventKind.CLUSTER_EVENT_KIND_MOVE;
 
-import io.aitta.metrics.EventLog;
+import io.aitta.platform.metrics.EventLog;
 import io.aitta.topology.LoadInfo;
 import io.aitta.topology.Move;
 import io.aitta.topology.Topology;

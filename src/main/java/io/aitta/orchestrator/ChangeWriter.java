@@ -1,10 +1,10 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.Invariant;
-import io.aitta.health.Fault;
 import io.aitta.orchestrator.MetaStore.Resolved;
 import io.aitta.orchestrator.MetaStore.Written;
 import io.aitta.orchestrator.Orchestrator.SharedState;
+import io.aitta.platform.health.Fault;
 import io.aitta.proto.record.v1.EpochRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.NodeInfo;

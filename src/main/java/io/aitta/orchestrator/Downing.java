@@ -3,10 +3,10 @@ package io.aitta.orchestrator;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.health.ClusterHealth.NodeState;
-import io.aitta.health.ClusterMembers;
-import io.aitta.health.HealthMonitor;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth.NodeState;
+import io.aitta.platform.health.ClusterMembers;
+import io.aitta.platform.health.HealthMonitor;
 import io.aitta.topology.LoadInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.DowningRule;

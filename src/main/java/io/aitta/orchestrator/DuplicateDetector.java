@@ -1,10 +1,10 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.health.ClusterHealth.Member;
-import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth.Member;
+import io.aitta.platform.health.ClusterHealth.NodeState;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;

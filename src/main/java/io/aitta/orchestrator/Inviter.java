@@ -1,7 +1,7 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
-import io.aitta.config.CborMessage;
+import io.aitta.platform.config.CborMessage;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.IncomingCalls;

@@ -1,11 +1,11 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.platform.health.ClusterHealth;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Rejection;

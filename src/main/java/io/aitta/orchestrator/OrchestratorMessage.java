@@ -2,8 +2,8 @@ package io.aitta.orchestrator;
 
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
-import io.aitta.config.CborMessage;
 import io.aitta.partition.replica.Declined;
+import io.aitta.platform.config.CborMessage;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.PrimaryReport;

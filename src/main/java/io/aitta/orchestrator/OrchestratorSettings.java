@@ -1,8 +1,8 @@
 package io.aitta.orchestrator;
 
 import com.typesafe.config.Config;
-import io.aitta.config.ConfigException;
-import io.aitta.config.ConfigSection;
+import io.aitta.platform.config.ConfigException;
+import io.aitta.platform.config.ConfigSection;
 import io.aitta.topology.reconciler.LoadSupervisor;
 import io.aitta.topology.reconciler.Reconciler;
 import io.aitta.topology.reconciler.SplitPolicy;

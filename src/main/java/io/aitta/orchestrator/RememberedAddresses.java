@@ -2,8 +2,8 @@ package io.aitta.orchestrator;
 
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
-import io.aitta.config.NodeSettings;
-import io.aitta.config.ResourceUnavailableException;
+import io.aitta.platform.config.NodeSettings;
+import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import java.util.Collections;

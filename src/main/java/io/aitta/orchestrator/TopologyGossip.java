@@ -1,6 +1,6 @@
 package io.aitta.orchestrator;
 
-import io.aitta.config.CborMessage;
+import io.aitta.platform.config.CborMessage;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.health.Fault;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.health.Fault;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import java.time.Duration;

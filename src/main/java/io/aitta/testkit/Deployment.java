@@ -1,8 +1,8 @@
 package io.aitta.testkit;
 
 import io.aitta.client.Endpoint;
-import io.aitta.config.Directories;
 import io.aitta.node.AittaNode;
+import io.aitta.platform.config.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;

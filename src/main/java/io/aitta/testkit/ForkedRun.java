@@ -1,6 +1,6 @@
 package io.aitta.testkit;
 
-import io.aitta.config.ChildJvmOptions;
+import io.aitta.platform.config.ChildJvmOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -34,7 +34,7 @@ final class ForkedRun implements NodeRun {
                 overrides.addAll(List.of("-D", key + "=" + value));
             }
         });
-        words.addAll(List.of("io.aitta.cli.Aitta", "serve"));
+        words.addAll(List.of("io.aitta.tools.cli.Aitta", "serve"));
         words.addAll(overrides);
         words.addAll(
                 List.of("--stop-with", Long.toString(ProcessHandle.current().pid())));

@@ -2,7 +2,7 @@ package io.aitta.testkit;
 
 import com.google.common.base.Suppliers;
 import io.aitta.common.Release;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.JarURLConnection;

@@ -2,7 +2,7 @@ package io.aitta.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.config.LimitSettings;
+import io.aitta.platform.config.LimitSettings;
 import org.junit.jupiter.api.Test;
 
 class AdmissionControlTest {

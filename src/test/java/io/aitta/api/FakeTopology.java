@@ -1,6 +1,5 @@
 package io.aitta.api;
 
-import io.aitta.api.redis.push.Subscription;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Node;
@@ -10,6 +9,7 @@ import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
+import io.aitta.redis.port.push.Subscription;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;

@@ -13,10 +13,10 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.google.protobuf.ByteString;
 import com.google.rpc.ErrorInfo;
-import io.aitta.metrics.SlowRequest;
-import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.platform.metrics.SlowRequest;
+import io.aitta.platform.metrics.WriteStages;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
@@ -220,7 +220,7 @@ class RequestLogTest {
         var call = TestCalls.within(java.time.Duration.ofSeconds(1));
         var problem = ApiException.of(ErrorReason.OVERLOADED, "later");
         for (int i = 0; i < 5; i++) {
-            few.log(call.context(), problem, io.aitta.metrics.Outcome.OVERLOADED, 1);
+            few.log(call.context(), problem, io.aitta.platform.metrics.Outcome.OVERLOADED, 1);
         }
         assertThat(problems()).hasSize(2);
     }

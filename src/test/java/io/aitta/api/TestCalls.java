@@ -1,9 +1,9 @@
 package io.aitta.api;
 
-import io.aitta.metrics.Metrics;
-import io.aitta.metrics.MetricsSettings;
-import io.aitta.metrics.RequestMetrics.Kind;
-import io.aitta.metrics.Tracing;
+import io.aitta.platform.metrics.Metrics;
+import io.aitta.platform.metrics.MetricsSettings;
+import io.aitta.platform.metrics.RequestMetrics.Kind;
+import io.aitta.platform.metrics.Tracing;
 import java.time.Duration;
 
 /** Creates the {@link Call} that the server would pass, for tests that call a service directly. */

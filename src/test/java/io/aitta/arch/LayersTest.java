@@ -78,9 +78,9 @@ class LayersTest {
         "io.aitta.api",
         "io.aitta.api.grpc",
         "io.aitta.api.keys",
-        "io.aitta.api.pubsub",
+        "io.aitta.redis.pubsub",
         "io.aitta.api.scan",
-        "io.aitta.api.scripts",
+        "io.aitta.redis.scripts",
         "io.aitta.api.watch"
     };
 
@@ -88,9 +88,9 @@ class LayersTest {
         "io.aitta.common",
         "io.aitta.raft..",
         "io.aitta.kv..",
-        "io.aitta.coordinator",
+        "io.aitta.kv.coordinator",
         "io.aitta.topology..",
-        "io.aitta.search.indexer"
+        "io.aitta.redis.search.indexer"
     };
 
     private static JavaClasses aitta;
@@ -117,7 +117,7 @@ class LayersTest {
         assertThat(coordinator.encoded()).isEqualTo("t@7/256");
         assertThat(aitta.get(PartitionId.class).getMethod("toString").getAccessesToSelf())
                 .as("calls of toString() that must be encoded()")
-                .allMatch(call -> call.getOriginOwner().getPackageName().equals("io.aitta.inspect"));
+                .allMatch(call -> call.getOriginOwner().getPackageName().equals("io.aitta.tools.inspect"));
     }
 
     @Test
@@ -187,7 +187,7 @@ class LayersTest {
         return noClasses()
                 .that()
                 // Pekko gRPC generates the classes in io.grpc.
-                .resideOutsideOfPackages("io.aitta.internals", "io.grpc..")
+                .resideOutsideOfPackages("io.aitta.platform.internals", "io.grpc..")
                 .should()
                 .dependOnClassesThat(internalType)
                 .orShould()
@@ -218,7 +218,7 @@ class LayersTest {
     void aNodeReadsProtobufExtensionsOnlyThroughProtoOptions() {
         noClasses()
                 .that()
-                .resideOutsideOfPackage("io.aitta.cli..")
+                .resideOutsideOfPackage("io.aitta.tools.cli..")
                 .and()
                 .doNotHaveSimpleName("ProtoOptions")
                 .should()
@@ -233,7 +233,10 @@ class LayersTest {
                 .resideInAnyPackage(PURE)
                 .and()
                 .resideOutsideOfPackages(
-                        "io.aitta.kv..", "io.aitta.coordinator", "io.aitta.topology..", "io.aitta.search.indexer")
+                        "io.aitta.kv..",
+                        "io.aitta.kv.coordinator",
+                        "io.aitta.topology..",
+                        "io.aitta.redis.search.indexer")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")
@@ -358,7 +361,7 @@ class LayersTest {
                 .layer("keys")
                 .definedBy("io.aitta.api.keys..")
                 .layer("shared")
-                .definedBy("io.aitta.api", "io.aitta.api.pubsub..", "io.aitta.api.scripts..")
+                .definedBy("io.aitta.api", "io.aitta.redis.pubsub..", "io.aitta.redis.scripts..")
                 .whereLayer("port")
                 .mayNotBeAccessedByAnyLayer()
                 .whereLayer("scan")
@@ -378,17 +381,17 @@ class LayersTest {
         layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
                 .layer("aitta")
-                .definedBy("io.aitta.cli")
+                .definedBy("io.aitta.tools.cli")
                 .layer("keys")
-                .definedBy("io.aitta.cli.keys")
+                .definedBy("io.aitta.tools.cli.keys")
                 .layer("cluster")
-                .definedBy("io.aitta.cli.cluster")
+                .definedBy("io.aitta.tools.cli.cluster")
                 .layer("node")
-                .definedBy("io.aitta.cli.node")
+                .definedBy("io.aitta.tools.cli.node")
                 .layer("command")
-                .definedBy("io.aitta.cli.command")
+                .definedBy("io.aitta.tools.cli.command")
                 .layer("text")
-                .definedBy("io.aitta.cli.text")
+                .definedBy("io.aitta.tools.cli.text")
                 .whereLayer("aitta")
                 .mayNotBeAccessedByAnyLayer()
                 .whereLayer("cluster")
@@ -465,7 +468,7 @@ class LayersTest {
     void onlyTheCommandLineUsesPicocli() {
         noClasses()
                 .that()
-                .resideOutsideOfPackage("io.aitta.cli..")
+                .resideOutsideOfPackage("io.aitta.tools.cli..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("picocli..")
@@ -476,7 +479,7 @@ class LayersTest {
     void onlyS3UsesTheAwsSdk() {
         noClasses()
                 .that()
-                .resideOutsideOfPackage("io.aitta.s3")
+                .resideOutsideOfPackage("io.aitta.tools.s3")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("software.amazon..")

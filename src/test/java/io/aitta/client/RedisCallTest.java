@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.SingleNodeFixture;
-import io.aitta.cli.Shell;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.tools.cli.Shell;
 import org.junit.jupiter.api.Test;
 
 class RedisCallTest extends SingleNodeFixture {

@@ -2,7 +2,7 @@ package io.aitta.decoders;
 
 import static io.aitta.decoders.Hostile.hex;
 
-import io.aitta.kv.rdb.Crc64;
+import io.aitta.redis.rdb.Crc64;
 import java.util.List;
 
 /** Makes hostile payloads for RESTORE, with valid checksums. Each character is one byte. */

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
-import io.aitta.cli.StartCommands;
-import io.aitta.config.Settings;
+import io.aitta.platform.config.Settings;
+import io.aitta.tools.cli.StartCommands;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

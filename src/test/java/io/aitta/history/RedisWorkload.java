@@ -2,8 +2,8 @@ package io.aitta.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.api.redis.RespClient;
 import io.aitta.history.RedisHistory.Clocks;
+import io.aitta.redis.port.RespClient;
 import java.util.List;
 import java.util.Queue;
 import java.util.Random;

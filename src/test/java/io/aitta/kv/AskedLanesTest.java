@@ -8,6 +8,7 @@ import io.aitta.common.Release;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Wait;
+import io.aitta.redis.DataCommands;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
-import io.aitta.coordinator.TurnMessage;
-import io.aitta.coordinator.TurnSummary;
 import io.aitta.kv.Evaluator.Request;
+import io.aitta.kv.coordinator.TurnMessage;
+import io.aitta.kv.coordinator.TurnSummary;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.redis.DataCommands;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -2,13 +2,13 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Release;
-import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.redis.commands.scripts.Scripts;
 import java.util.List;
 
 /** Makes Redis commands as the Redis port sends them to a partition. */

@@ -2,13 +2,14 @@ package io.aitta.kv;
 
 import io.aitta.common.HeapBudget;
 import io.aitta.common.SlotMap;
-import io.aitta.coordinator.Coordinator;
-import io.aitta.coordinator.Reconnaissance;
+import io.aitta.kv.coordinator.Coordinator;
+import io.aitta.kv.coordinator.Reconnaissance;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Publication;
+import io.aitta.redis.DataCommands;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;

@@ -17,6 +17,7 @@ import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.redis.DataCommands;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;

@@ -6,6 +6,7 @@ import io.aitta.kv.space.TimeLimit;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.redis.DataCommands;
 import java.util.List;
 
 /** A {@link MemoryState} as a primary that serves reads by watermark. */

@@ -28,6 +28,7 @@ import io.aitta.proto.record.v1.RememberedOutcome;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.redis.DataCommands;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -8,6 +8,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.redis.DataCommands;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -34,6 +34,7 @@ import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.TurnNumber;
+import io.aitta.redis.DataCommands;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;

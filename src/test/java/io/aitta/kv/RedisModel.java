@@ -2,13 +2,13 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.ReferenceModel.RejectedByModel;
-import io.aitta.kv.redis.RedisException;
-import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.redis.commands.RedisException;
+import io.aitta.redis.commands.Replies;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.List;

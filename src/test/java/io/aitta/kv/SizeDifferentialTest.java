@@ -14,6 +14,7 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.redis.DataCommands;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

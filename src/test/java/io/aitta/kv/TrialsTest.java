@@ -10,6 +10,7 @@ import io.aitta.proto.record.v1.LoadedRun;
 import io.aitta.proto.record.v1.OpenGeneration;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Seal;
+import io.aitta.redis.DataCommands;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

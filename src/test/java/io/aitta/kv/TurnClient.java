@@ -14,6 +14,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.redis.DataCommands;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;

@@ -11,6 +11,7 @@ import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Watermark;
 import io.aitta.proto.record.v1.WatermarkResponse;
+import io.aitta.redis.DividedCommands;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.RecoveryEpochs;
-import io.aitta.coordinator.StoredWriteSets;
+import io.aitta.kv.coordinator.StoredWriteSets;
 import io.aitta.kv.space.AffectedTurns;
 import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.AppliedWrites;

@@ -3,7 +3,6 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.cli.Shell;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AdminGrpc.AdminBlockingStub;
@@ -24,6 +23,7 @@ import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.tools.cli.Shell;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;

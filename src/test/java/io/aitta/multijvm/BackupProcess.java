@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.common.collect.Range;
 import io.aitta.Await;
-import io.aitta.cli.Shell;
+import io.aitta.tools.cli.Shell;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

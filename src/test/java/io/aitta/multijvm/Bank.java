@@ -2,7 +2,6 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -12,6 +11,7 @@ import io.aitta.client.Transaction;
 import io.aitta.client.VersionedValue;
 import io.aitta.history.ListAppends;
 import io.aitta.history.ListAppends.Outcome;
+import io.aitta.tools.cli.Shell;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -2,12 +2,12 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.bench.Bench;
-import io.aitta.bench.BenchPlan;
-import io.aitta.bench.BenchReport;
-import io.aitta.bench.BenchStore;
-import io.aitta.bench.Workload;
 import io.aitta.client.AittaClient;
+import io.aitta.tools.bench.Bench;
+import io.aitta.tools.bench.BenchPlan;
+import io.aitta.tools.bench.BenchReport;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.bench.Workload;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

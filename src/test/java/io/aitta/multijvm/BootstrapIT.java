@@ -2,7 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

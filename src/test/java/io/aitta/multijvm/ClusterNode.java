@@ -1,8 +1,8 @@
 package io.aitta.multijvm;
 
 import io.aitta.LiveFiles;
-import io.aitta.cli.node.HugePages;
 import io.aitta.testkit.TestNode;
+import io.aitta.tools.cli.node.HugePages;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;

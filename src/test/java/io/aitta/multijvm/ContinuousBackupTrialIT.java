@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.aitta.Await;
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
-import io.aitta.config.Directories;
-import io.aitta.s3.SeaweedFs;
+import io.aitta.platform.config.Directories;
+import io.aitta.tools.cli.Shell;
+import io.aitta.tools.s3.SeaweedFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

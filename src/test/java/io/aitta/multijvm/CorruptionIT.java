@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaFuture;
 import io.aitta.client.AittaTable;
@@ -16,6 +15,7 @@ import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.BitRot;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.RocksStore;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

@@ -5,7 +5,7 @@ import static io.aitta.multijvm.EmptyProject.found;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Prerequisites;
-import io.aitta.cli.QuickstartPorts;
+import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.cli.Shell;
-import io.aitta.cli.keys.EveryType;
+import io.aitta.tools.cli.Shell;
+import io.aitta.tools.cli.keys.EveryType;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;

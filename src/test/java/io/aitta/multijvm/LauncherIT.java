@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
-import io.aitta.cli.QuickstartPorts;
+import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

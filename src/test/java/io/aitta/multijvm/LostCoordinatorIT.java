@@ -1,15 +1,15 @@
 package io.aitta.multijvm;
 
-import static io.aitta.api.redis.RedisNodeFixture.expect;
-import static io.aitta.api.redis.RedisNodeFixture.send;
+import static io.aitta.redis.port.RedisNodeFixture.expect;
+import static io.aitta.redis.port.RedisNodeFixture.send;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.common.PartitionId;
+import io.aitta.redis.port.RespClient;
+import io.aitta.tools.cli.Shell;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

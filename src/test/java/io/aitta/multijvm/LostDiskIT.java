@@ -3,14 +3,14 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.cli.Shell;
 import io.aitta.client.Consistency;
-import io.aitta.config.Directories;
 import io.aitta.orchestrator.ClusterFile;
+import io.aitta.platform.config.Directories;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

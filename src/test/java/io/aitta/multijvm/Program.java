@@ -1,6 +1,6 @@
 package io.aitta.multijvm;
 
-import io.aitta.cli.Aitta;
+import io.aitta.tools.cli.Aitta;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;

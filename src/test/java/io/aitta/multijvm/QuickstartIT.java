@@ -2,7 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.cli.QuickstartPorts;
+import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

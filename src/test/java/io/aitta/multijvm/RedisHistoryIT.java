@@ -3,12 +3,12 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
-import io.aitta.api.redis.SplitRedis;
 import io.aitta.common.PartitionId;
 import io.aitta.history.RedisHistory.Clocks;
 import io.aitta.history.RedisWorkload;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.redis.port.RespClient;
+import io.aitta.redis.port.SplitRedis;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

@@ -3,11 +3,11 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.redis.port.RespClient;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;

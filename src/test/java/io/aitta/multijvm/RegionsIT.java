@@ -3,9 +3,9 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
-import io.aitta.cli.Shell;
 import io.aitta.proto.v1.Role;
+import io.aitta.redis.port.RespClient;
+import io.aitta.tools.cli.Shell;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.Eventually;
-import io.aitta.cli.Shell;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Files;

@@ -3,12 +3,12 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaTable;
 import io.aitta.client.DeleteOutcome;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.aitta.Await;
-import io.aitta.cli.Shell;
-import io.aitta.cli.keys.EveryType;
 import io.aitta.common.Release;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
+import io.aitta.tools.cli.Shell;
+import io.aitta.tools.cli.keys.EveryType;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

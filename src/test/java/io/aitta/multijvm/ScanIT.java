@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.redis.port.RespClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
+import io.aitta.redis.port.RespClient;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;

@@ -3,7 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.cli.Aitta;
+import io.aitta.tools.cli.Aitta;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.channels.FileChannel;

@@ -1,6 +1,6 @@
 package io.aitta.multijvm;
 
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.Table;

@@ -1,7 +1,7 @@
 package io.aitta.multijvm;
 
-import io.aitta.cli.text.Durations;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
+import io.aitta.tools.cli.text.Durations;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

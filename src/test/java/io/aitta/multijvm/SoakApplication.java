@@ -3,10 +3,10 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.base.Strings;
-import io.aitta.api.redis.RespClient;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.WatchTarget;
+import io.aitta.redis.port.RespClient;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Collections;

@@ -3,12 +3,12 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.api.redis.RespClient;
 import io.aitta.client.AittaClient;
 import io.aitta.kv.SizedRequests;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.redis.port.RespClient;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

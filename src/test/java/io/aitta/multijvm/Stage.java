@@ -1,7 +1,7 @@
 package io.aitta.multijvm;
 
 import io.aitta.Seeds;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

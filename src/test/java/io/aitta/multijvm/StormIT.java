@@ -3,7 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.cli.Shell;
+import io.aitta.tools.cli.Shell;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;

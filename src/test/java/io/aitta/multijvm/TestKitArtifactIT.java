@@ -67,7 +67,7 @@ class TestKitArtifactIT {
             class AdviceTest {
                 @org.junit.jupiter.api.Test
                 void aNodeInThisJvmIsRejected() throws Exception {
-                    var error = assertThrows(io.aitta.config.ConfigException.class, io.aitta.node.AittaNode.builder()::start);
+                    var error = assertThrows(io.aitta.platform.config.ConfigException.class, io.aitta.node.AittaNode.builder()::start);
                     java.nio.file.Files.writeString(java.nio.file.Path.of("advice"), error.getMessage());
                 }
             }

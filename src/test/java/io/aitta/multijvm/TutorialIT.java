@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
-import io.aitta.cli.QuickstartPorts;
+import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.cli.keys.EveryType;
+import io.aitta.tools.cli.keys.EveryType;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;

@@ -3,12 +3,12 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
-import io.aitta.cli.Shell;
-import io.aitta.cli.text.TextTable;
 import io.aitta.common.Release;
-import io.aitta.config.Directories;
 import io.aitta.multijvm.UpgradeData.Tenant;
-import io.aitta.security.Tokens;
+import io.aitta.platform.config.Directories;
+import io.aitta.platform.security.Tokens;
+import io.aitta.tools.cli.Shell;
+import io.aitta.tools.cli.text.TextTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

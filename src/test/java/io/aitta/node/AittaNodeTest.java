@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.contentOf;
 
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
-import io.aitta.config.Directories;
-import io.aitta.config.ResourceUnavailableException;
+import io.aitta.platform.config.Directories;
+import io.aitta.platform.config.ResourceUnavailableException;
+import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
-import io.aitta.security.Tokens;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.common.NodeId;
-import io.aitta.config.TestSettings;
-import io.aitta.security.Security;
-import io.aitta.security.TestCa;
+import io.aitta.platform.config.TestSettings;
+import io.aitta.platform.security.Security;
+import io.aitta.platform.security.TestCa;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;

@@ -3,10 +3,10 @@ package io.aitta.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth.NodeState;
-import io.aitta.health.FakeHealth;
-import io.aitta.health.Fault;
-import io.aitta.health.Fault.Kind;
+import io.aitta.platform.health.ClusterHealth.NodeState;
+import io.aitta.platform.health.FakeHealth;
+import io.aitta.platform.health.Fault;
+import io.aitta.platform.health.Fault.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,7 +2,6 @@ package io.aitta.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -14,6 +13,7 @@ import io.aitta.raft.Membership;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.RocksStore;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
-import io.aitta.security.TestCa;
+import io.aitta.platform.security.TestCa;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
-import io.aitta.cli.Shell;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.config.HealthSettings;
-import io.aitta.health.Fault;
+import io.aitta.platform.config.HealthSettings;
+import io.aitta.platform.health.Fault;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Status;

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.common.NodeId;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.ResourceUnavailableException;
-import io.aitta.config.TestSettings;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.ResourceUnavailableException;
+import io.aitta.platform.config.TestSettings;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.Corruption;

@@ -11,7 +11,7 @@ import ch.qos.logback.core.AppenderBase;
 import ch.qos.logback.core.joran.spi.JoranException;
 import ch.qos.logback.core.read.ListAppender;
 import io.aitta.api.PekkoLogFilter;
-import io.aitta.cli.QuickstartPorts;
+import io.aitta.tools.cli.QuickstartPorts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
-import io.aitta.cli.QuickstartPorts;
 import io.aitta.client.AittaClient;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.Role;
+import io.aitta.tools.cli.QuickstartPorts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

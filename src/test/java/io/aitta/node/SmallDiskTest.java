@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.LoopDisk;
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
-import io.aitta.config.ConfigException;
+import io.aitta.platform.config.ConfigException;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.Fault;
+import io.aitta.platform.health.Fault;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;

@@ -3,7 +3,7 @@ package io.aitta.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
-import io.aitta.metrics.EventLog;
+import io.aitta.platform.metrics.EventLog;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.BeginLoadRequest;

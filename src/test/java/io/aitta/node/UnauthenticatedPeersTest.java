@@ -3,7 +3,7 @@ package io.aitta.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.security.TestCa;
+import io.aitta.platform.security.TestCa;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.Socket;

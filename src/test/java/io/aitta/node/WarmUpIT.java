@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.LauncherOptions;
-import io.aitta.api.redis.RespClient;
+import io.aitta.redis.port.RespClient;
 import io.aitta.testkit.AittaExtension;
 import io.aitta.testkit.TestNode;
 import java.io.File;

@@ -7,7 +7,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
-import io.aitta.health.ClusterMembers;
+import io.aitta.platform.health.ClusterMembers;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;

@@ -29,11 +29,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 class MessageSerializationTest {
-    private static final ActorTestKit KIT =
-            ActorTestKit.create(ConfigFactory.parseString("pekko.actor.provider = local\n"
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString(
+                    "pekko.actor.provider = local\n"
                             + "pekko.actor.allow-java-serialization = off\n"
-                            + "pekko.actor.serialization-bindings { \"io.aitta.config.CborMessage\" = jackson-cbor }")
-                    .withFallback(ConfigFactory.load()));
+                            + "pekko.actor.serialization-bindings { \"io.aitta.platform.config.CborMessage\" = jackson-cbor }")
+            .withFallback(ConfigFactory.load()));
 
     private final SerializationTestKit serialization = KIT.serializationTestKit();
 

@@ -6,17 +6,17 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.health.ClusterHealth.NodeState;
-import io.aitta.health.Fault;
-import io.aitta.health.HealthMonitor;
-import io.aitta.health.LiveHealth;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth.NodeState;
+import io.aitta.platform.health.Fault;
+import io.aitta.platform.health.HealthMonitor;
+import io.aitta.platform.health.LiveHealth;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
-import io.aitta.search.service.IndexSplitVeto;
+import io.aitta.redis.search.service.IndexSplitVeto;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -353,7 +353,7 @@ class OrchestratorClusterTest {
                               actor {
                                 provider = cluster
                                 allow-java-serialization = off
-                                serialization-bindings { "io.aitta.config.CborMessage" = jackson-cbor }
+                                serialization-bindings { "io.aitta.platform.config.CborMessage" = jackson-cbor }
                               }
                               cluster {
                                 jmx.enabled = off

@@ -3,7 +3,7 @@ package io.aitta.orchestrator;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.config.ConfigException;
+import io.aitta.platform.config.ConfigException;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 

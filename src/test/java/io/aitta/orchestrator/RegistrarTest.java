@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.FakeHealth;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
+import io.aitta.platform.health.FakeHealth;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.search.service.IndexSplitVeto;
+import io.aitta.redis.search.service.IndexSplitVeto;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;

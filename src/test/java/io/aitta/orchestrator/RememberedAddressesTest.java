@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.NodeId;
-import io.aitta.config.NodeSettings;
-import io.aitta.config.ResourceUnavailableException;
+import io.aitta.platform.config.NodeSettings;
+import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;

@@ -11,7 +11,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.raft.Term;
-import io.aitta.search.service.IndexSplitVeto;
+import io.aitta.redis.search.service.IndexSplitVeto;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;

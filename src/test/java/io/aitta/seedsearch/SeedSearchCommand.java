@@ -1,8 +1,8 @@
 package io.aitta.seedsearch;
 
 import com.google.common.base.Stopwatch;
-import io.aitta.cli.text.Durations;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
+import io.aitta.tools.cli.text.Durations;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.aitta.seedsearch;
 
 import com.google.common.collect.EvictingQueue;
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

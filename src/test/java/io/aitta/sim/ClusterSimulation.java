@@ -4,11 +4,11 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.config.LiveSettings;
-import io.aitta.config.Settings;
 import io.aitta.history.Operation;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.partition.replica.host.ReplicaSettings;
+import io.aitta.platform.config.LiveSettings;
+import io.aitta.platform.config.Settings;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;

@@ -3,11 +3,11 @@ package io.aitta.sim;
 import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth.Member;
-import io.aitta.health.ClusterHealth.NodeState;
-import io.aitta.health.HealthMonitor;
-import io.aitta.health.Heartbeat;
 import io.aitta.partition.transport.WireSizes;
+import io.aitta.platform.health.ClusterHealth.Member;
+import io.aitta.platform.health.ClusterHealth.NodeState;
+import io.aitta.platform.health.HealthMonitor;
+import io.aitta.platform.health.Heartbeat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

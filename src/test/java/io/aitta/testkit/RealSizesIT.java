@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.Cores;
 import io.aitta.LauncherOptions;
-import io.aitta.api.redis.RespClient;
+import io.aitta.redis.port.RespClient;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Stream;

@@ -1,7 +1,7 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.node.NodePlan;
 import io.aitta.integrations.compare.Measurement.Result;
+import io.aitta.tools.cli.node.NodePlan;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.concurrent.Callable;

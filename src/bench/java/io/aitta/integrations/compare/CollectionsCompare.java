@@ -2,12 +2,12 @@ package io.aitta.integrations.compare;
 
 import static io.aitta.integrations.compare.CollectionCommand.filled;
 
-import io.aitta.cli.command.Numbers;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.integrations.compare.CollectionsReport.Cost;
 import io.aitta.integrations.compare.CollectionsReport.Measured;
 import io.aitta.integrations.compare.CollectionsReport.Rejected;
 import io.aitta.integrations.compare.CollectionsReport.Took;
+import io.aitta.tools.cli.command.Numbers;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

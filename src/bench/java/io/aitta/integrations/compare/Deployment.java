@@ -2,11 +2,11 @@ package io.aitta.integrations.compare;
 
 import com.google.common.io.Closer;
 import io.aitta.Await;
-import io.aitta.bench.BenchStore;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.cli.node.NodePlan;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -4,9 +4,9 @@ import static io.aitta.proto.v1.ReadConsistency.READ_CONSISTENCY_STRONG;
 
 import com.google.common.io.Closer;
 import io.aitta.Await;
-import io.aitta.bench.BenchReport;
-import io.aitta.bench.BenchStore;
-import io.aitta.bench.Workload;
+import io.aitta.tools.bench.BenchReport;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.bench.Workload;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.command.CommandException;
-import io.aitta.cli.text.ByteSizes;
-import io.aitta.cli.text.Durations;
 import io.aitta.integrations.compare.Contender.Product;
+import io.aitta.tools.cli.command.CommandException;
+import io.aitta.tools.cli.text.ByteSizes;
+import io.aitta.tools.cli.text.Durations;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.bench.Distribution;
 import io.aitta.integrations.compare.Measurement.Result;
+import io.aitta.tools.bench.Distribution;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.command.Numbers;
-import io.aitta.cli.text.ByteSizes;
+import io.aitta.tools.cli.command.Numbers;
+import io.aitta.tools.cli.text.ByteSizes;
 import java.nio.file.Path;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;

@@ -2,8 +2,8 @@ package io.aitta.integrations.compare;
 
 import static io.aitta.integrations.compare.Report.format;
 
-import io.aitta.cli.text.ByteSizes;
 import io.aitta.integrations.compare.LargeMeasurement.Load;
+import io.aitta.tools.cli.text.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

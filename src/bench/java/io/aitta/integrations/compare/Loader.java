@@ -2,7 +2,7 @@ package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.cli.node.NodePlan;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;

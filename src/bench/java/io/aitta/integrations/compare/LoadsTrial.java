@@ -2,8 +2,8 @@ package io.aitta.integrations.compare;
 
 import static io.aitta.integrations.compare.Report.format;
 
-import io.aitta.cli.command.Numbers;
-import io.aitta.cli.node.NodePlan;
+import io.aitta.tools.cli.command.Numbers;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.aitta.integrations.compare;
 
 import com.sun.management.OperatingSystemMXBean;
-import io.aitta.cli.text.Text;
+import io.aitta.tools.cli.text.Text;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;

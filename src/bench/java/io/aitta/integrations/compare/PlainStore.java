@@ -1,10 +1,10 @@
 package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
-import io.aitta.bench.BenchStore;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.aitta.tools.bench.BenchStore;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;

@@ -1,16 +1,16 @@
 package io.aitta.integrations.compare;
 
-import static io.aitta.cli.node.NodePlan.HOST;
+import static io.aitta.tools.cli.node.NodePlan.HOST;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.cli.node.LocalCluster;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.Migration;
+import io.aitta.tools.cli.node.LocalCluster;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -4,9 +4,9 @@ import static io.aitta.integrations.compare.Report.format;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.aitta.Await;
-import io.aitta.cli.text.ByteSizes;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
+import io.aitta.tools.cli.text.ByteSizes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

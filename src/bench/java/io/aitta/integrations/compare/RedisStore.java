@@ -1,11 +1,11 @@
 package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
-import io.aitta.bench.BenchStore;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;

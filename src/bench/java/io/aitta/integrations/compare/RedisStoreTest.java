@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.EOFException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

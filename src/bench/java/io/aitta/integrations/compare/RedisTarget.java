@@ -1,6 +1,6 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.node.NodePlan;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;

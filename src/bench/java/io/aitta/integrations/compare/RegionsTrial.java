@@ -6,13 +6,13 @@ import static io.aitta.proto.v1.ReadConsistency.READ_CONSISTENCY_STRONG;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.bench.BenchStore;
-import io.aitta.bench.Workload;
-import io.aitta.cli.text.Durations;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.integrations.compare.WanCluster.Place;
 import io.aitta.multijvm.Load;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.bench.Workload;
+import io.aitta.tools.cli.text.Durations;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

@@ -1,11 +1,11 @@
 package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
-import io.aitta.bench.BenchReport;
-import io.aitta.bench.Workload;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.aitta.tools.bench.BenchReport;
+import io.aitta.tools.bench.Workload;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

@@ -1,7 +1,7 @@
 package io.aitta.integrations.compare;
 
-import static io.aitta.cli.node.NodePlan.HOST;
 import static io.aitta.integrations.compare.Report.format;
+import static io.aitta.tools.cli.node.NodePlan.HOST;
 
 import io.aitta.Await;
 import io.aitta.integrations.compare.GapWriter.Period;

@@ -1,13 +1,13 @@
 package io.aitta.integrations.compare;
 
 import io.aitta.Await;
-import io.aitta.cli.command.Numbers;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.tools.cli.command.Numbers;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -2,9 +2,9 @@ package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
 import io.aitta.LiveFiles;
-import io.aitta.bench.BenchReport;
 import io.aitta.client.AittaTable;
 import io.aitta.client.WriteOutcome;
+import io.aitta.tools.bench.BenchReport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.bench.Workload;
+import io.aitta.tools.bench.Workload;
 import java.util.List;
 import java.util.stream.Stream;
 

@@ -2,9 +2,9 @@ package io.aitta.integrations.compare;
 
 import com.google.common.collect.Iterables;
 import io.aitta.Await;
-import io.aitta.cli.QuickstartPorts;
-import io.aitta.cli.node.LocalCluster;
-import io.aitta.cli.node.NodePlan;
+import io.aitta.tools.cli.QuickstartPorts;
+import io.aitta.tools.cli.node.LocalCluster;
+import io.aitta.tools.cli.node.NodePlan;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.UncheckedIOException;

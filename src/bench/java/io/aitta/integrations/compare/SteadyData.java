@@ -2,7 +2,7 @@ package io.aitta.integrations.compare;
 
 import com.google.common.base.Strings;
 import com.google.protobuf.ByteString;
-import io.aitta.cli.node.NodePlan;
+import io.aitta.tools.cli.node.NodePlan;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;

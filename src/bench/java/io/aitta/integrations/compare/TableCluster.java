@@ -1,7 +1,6 @@
 package io.aitta.integrations.compare;
 
 import io.aitta.Await;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
 import io.aitta.common.SlotMap;
@@ -12,6 +11,7 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.tools.cli.node.NodePlan;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

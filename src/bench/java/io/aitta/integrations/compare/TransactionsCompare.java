@@ -2,10 +2,10 @@ package io.aitta.integrations.compare;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.bench.BenchReport;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Operation;
 import io.aitta.client.Transaction;
+import io.aitta.tools.bench.BenchReport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

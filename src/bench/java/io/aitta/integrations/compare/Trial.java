@@ -1,12 +1,12 @@
 package io.aitta.integrations.compare;
 
 import com.google.common.collect.ArrayListMultimap;
-import io.aitta.bench.Bench;
-import io.aitta.bench.BenchPlan;
-import io.aitta.bench.BenchReport;
-import io.aitta.bench.BenchStore;
-import io.aitta.bench.Distribution;
 import io.aitta.integrations.compare.Measurement.Result;
+import io.aitta.tools.bench.Bench;
+import io.aitta.tools.bench.BenchPlan;
+import io.aitta.tools.bench.BenchReport;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.bench.Distribution;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

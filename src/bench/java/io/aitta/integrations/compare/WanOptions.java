@@ -1,11 +1,11 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.bench.Bench;
-import io.aitta.bench.BenchPlan;
-import io.aitta.bench.BenchReport;
-import io.aitta.bench.BenchStore;
-import io.aitta.bench.Distribution;
-import io.aitta.bench.Workload;
+import io.aitta.tools.bench.Bench;
+import io.aitta.tools.bench.BenchPlan;
+import io.aitta.tools.bench.BenchReport;
+import io.aitta.tools.bench.BenchStore;
+import io.aitta.tools.bench.Distribution;
+import io.aitta.tools.bench.Workload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

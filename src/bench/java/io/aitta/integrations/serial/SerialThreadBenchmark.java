@@ -1,6 +1,6 @@
 package io.aitta.integrations.serial;
 
-import io.aitta.config.Directories;
+import io.aitta.platform.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

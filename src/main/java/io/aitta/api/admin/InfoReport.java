@@ -2,8 +2,8 @@ package io.aitta.api.admin;
 
 import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
-import io.aitta.metrics.Latency;
-import io.aitta.metrics.TrafficHistory;
+import io.aitta.platform.metrics.Latency;
+import io.aitta.platform.metrics.TrafficHistory;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.TableTraffic;

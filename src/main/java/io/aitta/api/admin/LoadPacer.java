@@ -1,10 +1,10 @@
 package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
-import io.aitta.config.LiveSettings;
-import io.aitta.config.Settings;
+import io.aitta.platform.config.LiveSettings;
+import io.aitta.platform.config.Settings;
+import io.aitta.platform.security.Quota;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.security.Quota;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

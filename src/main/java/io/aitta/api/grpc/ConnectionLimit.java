@@ -1,7 +1,7 @@
 package io.aitta.api.grpc;
 
-import io.aitta.config.FileDescriptorLimit;
-import io.aitta.security.ConnectionGate;
+import io.aitta.platform.config.FileDescriptorLimit;
+import io.aitta.platform.security.ConnectionGate;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.Materializer;

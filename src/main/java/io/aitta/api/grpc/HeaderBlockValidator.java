@@ -3,7 +3,7 @@ package io.aitta.api.grpc;
 import static io.aitta.api.grpc.Http2Frames.COMPRESSION_ERROR;
 import static io.aitta.api.grpc.Http2Frames.ENHANCE_YOUR_CALM;
 
-import io.aitta.internals.HpackDecoder;
+import io.aitta.platform.internals.HpackDecoder;
 import java.io.IOException;
 import org.apache.pekko.util.ByteString;
 

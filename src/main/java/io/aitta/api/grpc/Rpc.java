@@ -12,7 +12,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RequestRecorder;
-import io.aitta.metrics.RequestMetrics;
+import io.aitta.platform.metrics.RequestMetrics;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;

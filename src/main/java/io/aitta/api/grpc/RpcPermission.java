@@ -6,11 +6,11 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.CommandService;
 import io.aitta.api.ProtoOptions;
+import io.aitta.platform.security.Principal;
+import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.OptionsProto;
-import io.aitta.security.Principal;
-import io.aitta.security.Role;
 import io.grpc.health.v1.HealthProto;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +56,7 @@ final class RpcPermission {
         return role == Access.Role.ROLE_READ_ONLY || role == Access.Role.ROLE_READ_WRITE ? tableOf(request) : null;
     }
 
-    /** @throws io.aitta.security.AccessDenied if {@code caller} lacks the permission for this request */
+    /** @throws io.aitta.platform.security.AccessDenied if {@code caller} lacks the permission for this request */
     void require(Principal caller, Message request, CommandService commands) {
         if (isOpen) {
             return;

@@ -2,7 +2,7 @@ package io.aitta.api.http;
 
 import io.aitta.api.Call;
 import io.aitta.api.scan.KeyBrowser;
-import io.aitta.config.SettingsReport;
+import io.aitta.platform.config.SettingsReport;
 import io.aitta.proto.v1.BrowseElementsRequest;
 import io.aitta.proto.v1.BrowseElementsResponse;
 import io.aitta.proto.v1.BrowseKeysRequest;

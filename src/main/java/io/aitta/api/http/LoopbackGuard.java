@@ -2,8 +2,8 @@ package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
 import io.aitta.common.OutsideText;
+import io.aitta.platform.security.Authorizer;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.security.Authorizer;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Optional;

@@ -1,10 +1,10 @@
 package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
-import io.aitta.security.AccessDenied;
-import io.aitta.security.Authorizer;
-import io.aitta.security.Principal;
-import io.aitta.security.Role;
+import io.aitta.platform.security.AccessDenied;
+import io.aitta.platform.security.Authorizer;
+import io.aitta.platform.security.Principal;
+import io.aitta.platform.security.Role;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;

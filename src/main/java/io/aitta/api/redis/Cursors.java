@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.config.CborMessage;
+import io.aitta.platform.config.CborMessage;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** The messages with which {@code ScanCursors} asks the node that has issued a cursor for the cursor's position. */

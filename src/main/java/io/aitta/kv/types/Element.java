@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  *
  * <pre>
  * string, list, set   value
- * a large string      offset bytes: see {@link StringParts}
+ * a large string      offset bytes: see {@link io.aitta.redis.types.StringParts}
  * hash                field value [expires-at-millis]
  * zset                member score
  * ReJSON-RL           the whole text of the JSON document, as its only element

@@ -183,7 +183,7 @@ public final class StringValue {
     }
 
     /**
-     * Writes {@link StringParts}, which the caller has checked. The string becomes a large bitmap only if it exceeds the size limit
+     * Writes {@link io.aitta.redis.types.StringParts}, which the caller has checked. The string becomes a large bitmap only if it exceeds the size limit
      * of values, because a large ordinary value is copied in parts too.
      */
     public void writeParts(List<Element> parts, int maxValueBytes) {

@@ -25,7 +25,7 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * Tells Jackson how to write the types in {@link io.aitta.config.CborMessage administrative messages} that are not
+ * Tells Jackson how to write the types in {@link io.aitta.platform.config.CborMessage administrative messages} that are not
  * plain records. application.conf loads it.
  */
 public final class AdminMessageModule extends SimpleModule {

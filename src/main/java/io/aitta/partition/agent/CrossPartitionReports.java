@@ -1,7 +1,7 @@
 package io.aitta.partition.agent;
 
 import io.aitta.common.SlotRange;
-import io.aitta.metrics.CrossPartitionMeter;
+import io.aitta.platform.metrics.CrossPartitionMeter;
 import io.aitta.proto.record.v1.CrossPartitionQuery;
 import io.aitta.proto.record.v1.CrossPartitionReport;
 import io.aitta.proto.record.v1.NodeReport;

@@ -1,8 +1,8 @@
 package io.aitta.partition.agent;
 
 import com.google.protobuf.ByteString;
-import io.aitta.config.CborMessage;
 import io.aitta.kv.Operations;
+import io.aitta.platform.config.CborMessage;
 import io.aitta.storage.rocksdb.ContentDigest;
 import org.jspecify.annotations.Nullable;
 

@@ -7,14 +7,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.common.round.RoundExecutor;
-import io.aitta.config.CborMessage;
-import io.aitta.config.SettingsReport;
 import io.aitta.kv.space.AffectedTurns;
-import io.aitta.metrics.Metrics;
-import io.aitta.metrics.ProcessResources;
-import io.aitta.metrics.TopLists;
-import io.aitta.metrics.TrafficHistory;
-import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Participation;
@@ -22,6 +15,13 @@ import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaGauges;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.platform.config.CborMessage;
+import io.aitta.platform.config.SettingsReport;
+import io.aitta.platform.metrics.Metrics;
+import io.aitta.platform.metrics.ProcessResources;
+import io.aitta.platform.metrics.TopLists;
+import io.aitta.platform.metrics.TrafficHistory;
+import io.aitta.platform.metrics.TrafficWindow;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
@@ -132,7 +132,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      *     trimming the binlogs could free
      * @param holdings supplies the part of the {@link LoadReport} that describes what the node holds, such as its
      *     tables and disk usage; may block briefly on the disk
-     * @param certificates {@link io.aitta.security.Security#certificates}
+     * @param certificates {@link io.aitta.platform.security.Security#certificates}
      * @param conditions the fields of every report that other parts of the node supply, such as security and backups
      */
     public record Parts(

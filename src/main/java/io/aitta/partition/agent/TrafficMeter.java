@@ -1,7 +1,7 @@
 package io.aitta.partition.agent;
 
-import io.aitta.metrics.ProcessResources;
-import io.aitta.metrics.SlidingWindow;
+import io.aitta.platform.metrics.ProcessResources;
+import io.aitta.platform.metrics.SlidingWindow;
 
 /** The reads, writes and CPU time per second of a node over the last ten seconds. Not thread-safe. */
 final class TrafficMeter {

@@ -7,7 +7,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The threads on which coordinators run their {@link io.aitta.coordinator.WaitingAttempt}s. A coordinator has one such
+ * The threads on which coordinators run their {@link io.aitta.kv.coordinator.WaitingAttempt}s. A coordinator has one such
  * attempt at a time, so a node needs at most one thread for each table. A simulator replaces the threads by virtual time.
  */
 interface AttemptThreads extends Executor {

@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth;
 import io.aitta.raft.Status;
 import java.util.Collection;
 import java.util.List;

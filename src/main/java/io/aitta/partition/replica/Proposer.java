@@ -3,7 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.rows.DecodedEntry;
-import io.aitta.metrics.WriteStages;
+import io.aitta.platform.metrics.WriteStages;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;

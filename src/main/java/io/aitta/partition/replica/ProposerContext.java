@@ -4,7 +4,7 @@ import io.aitta.kv.Evaluator;
 import io.aitta.kv.EvaluatorSettings;
 import io.aitta.kv.Operations;
 import io.aitta.kv.space.WorkMemory;
-import io.aitta.metrics.TransactionMetrics;
+import io.aitta.platform.metrics.TransactionMetrics;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
 import java.time.Duration;

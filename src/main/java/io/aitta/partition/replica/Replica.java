@@ -1,8 +1,6 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
-import io.aitta.metrics.ReplicaMetrics;
-import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.ReplicaState.Lingering;
 import io.aitta.partition.replica.ReplicaState.LogFailed;
 import io.aitta.partition.replica.ReplicaState.LogRestarting;
@@ -15,6 +13,8 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.resources.ReplicaCounters;
+import io.aitta.platform.metrics.ReplicaMetrics;
+import io.aitta.platform.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;

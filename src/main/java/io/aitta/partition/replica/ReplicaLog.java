@@ -3,12 +3,12 @@ package io.aitta.partition.replica;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.internals.EventSourcing;
 import io.aitta.partition.replica.binlog.BinlogAdapters;
 import io.aitta.partition.replica.binlog.BinlogHistory;
 import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
+import io.aitta.platform.internals.EventSourcing;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
@@ -58,7 +58,7 @@ import org.jspecify.annotations.Nullable;
 public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEvent, BinlogState> {
     public sealed interface Command {}
 
-    /** The result of {@link io.aitta.health.ClusterHealth#isConnected} may have changed for the node. */
+    /** The result of {@link io.aitta.platform.health.ClusterHealth#isConnected} may have changed for the node. */
     record Reachability(NodeId node) implements Command {}
 
     /**

@@ -2,8 +2,8 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.platform.health.ClusterHealth;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;

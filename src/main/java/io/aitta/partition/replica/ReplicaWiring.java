@@ -2,11 +2,11 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.raft.Jitter;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Term;

@@ -2,8 +2,8 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.ReplicaStatus.Open;
+import io.aitta.platform.health.ClusterHealth;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Status;
 import java.util.List;

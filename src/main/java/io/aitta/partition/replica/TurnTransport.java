@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
-import io.aitta.coordinator.RowSource;
-import io.aitta.coordinator.TurnMessage;
+import io.aitta.kv.coordinator.RowSource;
+import io.aitta.kv.coordinator.TurnMessage;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -64,7 +64,7 @@ record TurnTransport(
                 new TurnMessage.Failed(read, "it has not responded to a read in time"));
     }
 
-    /** See {@link io.aitta.coordinator.Reconnaissance#hints}. */
+    /** See {@link io.aitta.kv.coordinator.Reconnaissance#hints}. */
     Optional<RowReader> hintsOf(int partition) {
         return Optional.ofNullable(replicas.get(coordinator.id().sibling(partition)))
                 .map(replica -> new InMemory(replica.store().rows(), coldReads));

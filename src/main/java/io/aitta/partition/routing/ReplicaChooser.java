@@ -2,8 +2,6 @@ package io.aitta.partition.routing;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.health.Fault;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.flow.StallDetector;
@@ -14,6 +12,8 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.transport.RoundTrips;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.health.Fault;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Optional;

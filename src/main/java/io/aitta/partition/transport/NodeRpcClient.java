@@ -1,7 +1,7 @@
 package io.aitta.partition.transport;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
-import io.aitta.health.Heartbeat;
+import io.aitta.platform.health.Heartbeat;
 import io.aitta.proto.record.v1.DataMessage;
 import java.io.IOException;
 import java.io.OutputStream;

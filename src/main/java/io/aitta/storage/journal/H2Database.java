@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.CorruptDataException;
-import io.aitta.config.DurableFile;
-import io.aitta.internals.H2Engine;
-import io.aitta.internals.H2File;
+import io.aitta.platform.config.DurableFile;
+import io.aitta.platform.internals.H2Engine;
+import io.aitta.platform.internals.H2File;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.EOFException;
 import java.io.IOException;

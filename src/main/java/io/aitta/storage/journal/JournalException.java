@@ -2,7 +2,7 @@ package io.aitta.storage.journal;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.Exceptions;
-import io.aitta.config.DataDirectory;
+import io.aitta.platform.config.DataDirectory;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 

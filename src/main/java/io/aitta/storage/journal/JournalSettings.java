@@ -3,8 +3,8 @@ package io.aitta.storage.journal;
 import static java.util.Objects.requireNonNull;
 
 import com.typesafe.config.Config;
-import io.aitta.config.ConfigSection;
-import io.aitta.config.LocalPaths;
+import io.aitta.platform.config.ConfigSection;
+import io.aitta.platform.config.LocalPaths;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -32,7 +32,7 @@ record JournalSettings(
     }
 
     /**
-     * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     * @throws io.aitta.platform.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
     static JournalSettings from(Config root) {

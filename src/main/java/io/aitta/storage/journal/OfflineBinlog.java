@@ -1,7 +1,7 @@
 package io.aitta.storage.journal;
 
-import io.aitta.internals.H2Engine;
-import io.aitta.internals.H2File;
+import io.aitta.platform.internals.H2Engine;
+import io.aitta.platform.internals.H2File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.common.collect.Iterables;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.DurableFile;
+import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.DurableFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

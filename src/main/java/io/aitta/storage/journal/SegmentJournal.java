@@ -1,6 +1,6 @@
 package io.aitta.storage.journal;
 
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import io.aitta.storage.rocksdb.Corruption;
 import java.util.ArrayList;

@@ -4,7 +4,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Handoff;
 import io.aitta.common.round.Round;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.util.ArrayList;

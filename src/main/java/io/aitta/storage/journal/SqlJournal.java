@@ -4,7 +4,7 @@ import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.sql.Connection;
 import java.sql.SQLException;

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.reflect.Reflection;
 import com.google.common.util.concurrent.Uninterruptibles;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;

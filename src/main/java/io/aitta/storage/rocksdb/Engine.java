@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.common.CorruptDataException;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.FileDescriptorLimit;
-import io.aitta.config.RocksDbLibrary;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.FileDescriptorLimit;
+import io.aitta.platform.config.RocksDbLibrary;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.proto.v1.GetDiskUsageRequest;
 import io.aitta.proto.v1.GetDiskUsageResponse;
 import io.aitta.proto.v1.PrefixUsage;

@@ -3,8 +3,8 @@ package io.aitta.api.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.Fault;
 import io.aitta.orchestrator.TestViews;
+import io.aitta.platform.health.Fault;
 import io.aitta.proto.v1.Node;
 import java.util.Map;
 import java.util.Set;

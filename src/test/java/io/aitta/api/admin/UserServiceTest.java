@@ -2,18 +2,18 @@ package io.aitta.api.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.platform.health.ClusterHealth.NodeState;
+import io.aitta.platform.security.Authorizer;
+import io.aitta.platform.security.TokenAuthorizer;
+import io.aitta.platform.security.TokenFile;
+import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.User;
-import io.aitta.security.Authorizer;
-import io.aitta.security.TokenAuthorizer;
-import io.aitta.security.TokenFile;
-import io.aitta.security.Tokens;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
-import io.aitta.config.GrpcSettings;
+import io.aitta.platform.config.GrpcSettings;
 import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.grpc.ManagedChannel;

@@ -28,7 +28,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.aitta.Await;
 import io.aitta.api.OpenServer;
-import io.aitta.security.PortSecurity;
+import io.aitta.platform.security.PortSecurity;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.fail;
 
 import io.aitta.api.ClientConnection;
 import io.aitta.api.MemoryBudget;
-import io.aitta.security.ConnectionGate;
+import io.aitta.platform.security.ConnectionGate;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;

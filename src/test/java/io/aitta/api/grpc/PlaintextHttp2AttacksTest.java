@@ -1,6 +1,6 @@
 package io.aitta.api.grpc;
 
-import io.aitta.security.PortSecurity;
+import io.aitta.platform.security.PortSecurity;
 import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import java.io.IOException;

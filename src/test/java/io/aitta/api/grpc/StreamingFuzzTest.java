@@ -10,7 +10,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Eventually;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.OpenServer;
-import io.aitta.config.LimitSettings;
+import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.PipelineCall;

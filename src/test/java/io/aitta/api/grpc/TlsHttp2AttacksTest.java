@@ -2,11 +2,11 @@ package io.aitta.api.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.security.AuditLog;
-import io.aitta.security.Authorizer;
-import io.aitta.security.PortSecurity;
-import io.aitta.security.Quotas;
-import io.aitta.security.TestCa;
+import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Authorizer;
+import io.aitta.platform.security.PortSecurity;
+import io.aitta.platform.security.Quotas;
+import io.aitta.platform.security.TestCa;
 import io.grpc.ChannelCredentials;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;

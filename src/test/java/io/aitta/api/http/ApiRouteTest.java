@@ -2,8 +2,8 @@ package io.aitta.api.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.config.SettingsReport;
-import io.aitta.config.TestSettings;
+import io.aitta.platform.config.SettingsReport;
+import io.aitta.platform.config.TestSettings;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.GetConfigRequest;
 import java.util.List;

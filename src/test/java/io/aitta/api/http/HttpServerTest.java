@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.aitta.api.ApiException;
-import io.aitta.config.ConfigException;
+import io.aitta.platform.config.ConfigException;
 import io.aitta.proto.v1.ErrorReason;
 import java.net.InetAddress;
 import java.net.ServerSocket;

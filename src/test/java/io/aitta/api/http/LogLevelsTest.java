@@ -7,7 +7,7 @@ import ch.qos.logback.classic.Logger;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
-import io.aitta.config.TestSettings;
+import io.aitta.platform.config.TestSettings;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.ListLoggersRequest;

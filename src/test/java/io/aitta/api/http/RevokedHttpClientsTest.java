@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.platform.security.TokenAuthorizer;
+import io.aitta.platform.security.TokenFile;
+import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.User;
-import io.aitta.security.TokenAuthorizer;
-import io.aitta.security.TokenFile;
-import io.aitta.security.Tokens;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -27,7 +27,7 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
-import io.aitta.transfer.PartitionStream;
+import io.aitta.tools.transfer.PartitionStream;
 import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -13,7 +13,7 @@ import io.aitta.api.StreamReader;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.config.LimitSettings;
+import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;

@@ -7,7 +7,7 @@ import io.aitta.LiveHeap;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
 import io.aitta.common.PartitionId;
-import io.aitta.config.LimitSettings;
+import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryState;
-import io.aitta.kv.codec.ElementCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.Event;
+import io.aitta.redis.codec.ElementCodec;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;

@@ -3,7 +3,7 @@ package io.aitta.integrations.serial;
 import com.google.common.base.Suppliers;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Commands;
-import io.aitta.kv.redis.scripts.Scripts;
+import io.aitta.redis.commands.scripts.Scripts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

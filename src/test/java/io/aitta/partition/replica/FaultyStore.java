@@ -2,12 +2,12 @@ package io.aitta.partition.replica;
 
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.DataCommands;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.retention.Checkpointer;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.redis.DataCommands;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;

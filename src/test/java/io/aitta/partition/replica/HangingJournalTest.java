@@ -5,10 +5,10 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.health.Fault;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.host.PrimaryTransfer;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.platform.health.Fault;
 import io.aitta.topology.Topology;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;

@@ -2,12 +2,12 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
-import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.raft.Input;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;

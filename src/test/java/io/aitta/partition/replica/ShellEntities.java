@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.coordinator.Reconnaissance;
+import io.aitta.kv.coordinator.Reconnaissance;
 import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.sim.VirtualProcess;

@@ -3,7 +3,7 @@ package io.aitta.partition.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.FakeHealth;
+import io.aitta.platform.health.FakeHealth;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;

@@ -5,8 +5,8 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.health.Fault;
-import io.aitta.health.Heartbeat;
+import io.aitta.platform.health.Fault;
+import io.aitta.platform.health.Heartbeat;
 import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.PeerMessage;

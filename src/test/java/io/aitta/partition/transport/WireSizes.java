@@ -1,7 +1,7 @@
 package io.aitta.partition.transport;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.Heartbeat;
+import io.aitta.platform.health.Heartbeat;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.List;
 

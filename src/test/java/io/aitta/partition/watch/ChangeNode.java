@@ -2,13 +2,13 @@ package io.aitta.partition.watch;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.FakeHealth;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.ReadingNode;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.platform.health.FakeHealth;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Tier;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.nio.file.Path;
 import java.util.HashMap;

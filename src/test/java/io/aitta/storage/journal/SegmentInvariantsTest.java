@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.Invariant;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import io.aitta.common.PartitionId;
-import io.aitta.metrics.JournalMetrics;
+import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

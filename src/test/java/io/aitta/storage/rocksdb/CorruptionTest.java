@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.DataCommands;
 import io.aitta.kv.TestOperations;
 import io.aitta.partition.replica.FakeStore;
+import io.aitta.redis.DataCommands;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

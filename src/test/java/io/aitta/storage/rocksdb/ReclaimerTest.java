@@ -3,7 +3,7 @@ package io.aitta.storage.rocksdb;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import io.aitta.Await;
-import io.aitta.config.RocksDbLibrary;
+import io.aitta.platform.config.RocksDbLibrary;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
-import io.aitta.kv.DataCommands;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.redis.DataCommands;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HexFormat;

@@ -3,13 +3,13 @@ package io.aitta.topology.rules;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
+import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.User;
-import io.aitta.security.Tokens;
 import io.aitta.topology.ClusterLimits;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;

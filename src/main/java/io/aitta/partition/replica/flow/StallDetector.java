@@ -2,7 +2,7 @@ package io.aitta.partition.replica.flow;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.Fault;
+import io.aitta.platform.health.Fault;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;

@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
-import io.aitta.metrics.SlidingWindow;
+import io.aitta.platform.metrics.SlidingWindow;
 import io.aitta.topology.reconciler.PartitionUsage.HotSlot;
 import java.util.List;
 import java.util.Optional;

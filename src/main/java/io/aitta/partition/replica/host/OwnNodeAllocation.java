@@ -1,7 +1,7 @@
 package io.aitta.partition.replica.host;
 
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
+import io.aitta.platform.health.ClusterHealth;
 import java.util.Map;
 import java.util.Set;
 import org.apache.pekko.actor.ActorRef;

@@ -2,9 +2,9 @@ package io.aitta.partition.replica.host;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.platform.health.ClusterHealth;
 import io.aitta.raft.Status;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;

@@ -2,10 +2,10 @@ package io.aitta.partition.replica.host;
 
 import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
-import io.aitta.config.ConfigSection;
-import io.aitta.config.LiveSettings;
 import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.retention.RetentionSettings;
+import io.aitta.platform.config.ConfigSection;
+import io.aitta.platform.config.LiveSettings;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;
@@ -48,7 +48,7 @@ public record ReplicaSettings(
     private static final int MAX_BATCH_BYTES = 512 << 10;
 
     /**
-     * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     * @throws io.aitta.platform.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
     public static ReplicaSettings read(LiveSettings live) {

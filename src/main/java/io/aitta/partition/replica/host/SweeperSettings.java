@@ -1,6 +1,6 @@
 package io.aitta.partition.replica.host;
 
-import io.aitta.config.Settings;
+import io.aitta.platform.config.Settings;
 import java.time.Duration;
 
 /**
@@ -11,7 +11,7 @@ import java.time.Duration;
  */
 public record SweeperSettings(Duration interval, int batchSize) {
     /**
-     * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     * @throws io.aitta.platform.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
     public static SweeperSettings read(Settings settings) {

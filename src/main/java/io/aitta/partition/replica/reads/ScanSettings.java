@@ -1,6 +1,6 @@
 package io.aitta.partition.replica.reads;
 
-import io.aitta.config.Settings;
+import io.aitta.platform.config.Settings;
 import java.time.Duration;
 
 /**
@@ -10,7 +10,7 @@ import java.time.Duration;
  * @param snapshots the maximum number of snapshots that are kept at the same time
  */
 public record ScanSettings(Duration keep, int snapshots) {
-    /** @throws io.aitta.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
+    /** @throws io.aitta.platform.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
     public static ScanSettings read(Settings settings) {
         var section = settings.section("aitta.scan");
         return new ScanSettings(

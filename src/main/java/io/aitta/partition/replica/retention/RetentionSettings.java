@@ -1,6 +1,6 @@
 package io.aitta.partition.replica.retention;
 
-import io.aitta.config.ConfigSection;
+import io.aitta.platform.config.ConfigSection;
 import java.time.Duration;
 import java.util.regex.Pattern;
 
@@ -29,7 +29,7 @@ public record RetentionSettings(double percent, long bytes, Duration keepAge) {
     private static final String SIZE = "retention-size";
     private static final Pattern PERCENTAGE = Pattern.compile("([0-9]+(?:\\.[0-9]+)?) *%");
 
-    /** @throws io.aitta.config.ConfigException if a setting is invalid */
+    /** @throws io.aitta.platform.config.ConfigException if a setting is invalid */
     public static RetentionSettings read(ConfigSection replication) {
         var keepAge = replication.duration("keep-age", Duration.ofSeconds(1), Duration.ofDays(36_500));
         String size = replication.string(SIZE);

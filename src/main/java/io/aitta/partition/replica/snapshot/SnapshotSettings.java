@@ -1,7 +1,7 @@
 package io.aitta.partition.replica.snapshot;
 
-import io.aitta.config.LiveSettings;
-import io.aitta.config.Settings;
+import io.aitta.platform.config.LiveSettings;
+import io.aitta.platform.config.Settings;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 
@@ -30,7 +30,7 @@ public record SnapshotSettings(int maxSnapshots, LongSupplier bytesPerSecond, in
         this(maxSnapshots, bytesPerSecond, CHUNK_BYTES, TIMEOUT);
     }
 
-    /** @throws io.aitta.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
+    /** @throws io.aitta.platform.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
     public static SnapshotSettings read(LiveSettings live) {
         int maxSnapshots =
                 live.current().section("aitta.replica").integer("max-concurrent-snapshots", 1, MAX_SNAPSHOTS);

@@ -2,11 +2,11 @@ package io.aitta.partition.replica.snapshot;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
-import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
 import io.aitta.partition.transport.DataTransport;
+import io.aitta.platform.health.ClusterHealth;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.SnapshotRequest;
 import io.aitta.proto.record.v1.SnapshotResponse;

@@ -3,8 +3,8 @@ package io.aitta.partition.replica.flow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
+import io.aitta.redis.DataCommands;
 import io.aitta.topology.reconciler.PartitionUsage;
 import java.util.List;
 import java.util.function.IntFunction;

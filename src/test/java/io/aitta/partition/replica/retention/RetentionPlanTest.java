@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
-import io.aitta.config.ConfigSection;
 import io.aitta.partition.replica.flow.CatchUpBudget;
+import io.aitta.platform.config.ConfigSection;
 import io.aitta.proto.record.v1.HistoryChunk;
 import java.time.Duration;
 import java.util.ArrayList;

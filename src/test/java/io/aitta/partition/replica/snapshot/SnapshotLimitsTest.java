@@ -4,10 +4,10 @@ import static io.aitta.partition.replica.snapshot.SnapshotLimits.Pace.BURST_NANO
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.config.ConfigException;
-import io.aitta.config.TestSettings;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.config.ConfigException;
+import io.aitta.platform.config.TestSettings;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 

@@ -1,8 +1,0 @@
-/**
- * Carries published messages and requests between the Redis ports of all nodes. Start with
- * {@link io.aitta.api.pubsub.PubSub}, which wires the parts: {@code Broadcaster} sends to every node,
- * {@code CommittedMessages} delivers the messages of scripts and transactions after their commit, and
- * {@code SubscriberCounts} knows how many subscribers each node has. The subscriptions themselves are in
- * {@code api.redis.push}.
- */
-package io.aitta.api.pubsub;

@@ -1,6 +1,0 @@
-/**
- * The sockets of the Redis port, on Netty. These classes move bytes, and know nothing about commands. Start with
- * {@link io.aitta.api.redis.socket.Sockets}, which accepts connections and assigns each to a {@code RoundEventLoop}.
- * {@code ClientSocket} is what a connection reads from and writes to.
- */
-package io.aitta.api.redis.socket;

@@ -1,5 +1,0 @@
-/**
- * Stores the cluster's Lua scripts in the table {@code _meta}, and caches them on each node: see
- * {@link io.aitta.api.scripts.ScriptRegistry}. {@code kv.redis.scripts} runs them.
- */
-package io.aitta.api.scripts;

@@ -1,5 +1,0 @@
-/**
- * Benchmarks a cluster with the core workloads of YCSB. Start with {@link io.aitta.bench.Bench}, which runs a
- * {@code BenchPlan} against a {@code BenchStore} (a table) and returns a {@code BenchReport}.
- */
-package io.aitta.bench;

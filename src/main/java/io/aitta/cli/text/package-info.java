@@ -1,5 +1,0 @@
-/**
- * Formats and parses what users read and type: tables, JSON, progress bars, durations and sizes. Start with
- * {@link io.aitta.cli.text.TextTable} and {@link io.aitta.cli.text.Json}, the two output formats.
- */
-package io.aitta.cli.text;

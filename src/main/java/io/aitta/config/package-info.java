@@ -1,5 +1,0 @@
-/**
- * Loads and validates a node's settings, and manages its data directory. Start at
- * {@link io.aitta.config.Settings}; {@code reference.conf} documents every key.
- */
-package io.aitta.config;

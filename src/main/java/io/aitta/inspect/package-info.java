@@ -1,5 +1,0 @@
-/**
- * Checks the binlogs and the store of a stopped node for corruption. The inspection writes nothing, and rejects a
- * directory that a running node uses. Start with {@link io.aitta.inspect.Inspection}.
- */
-package io.aitta.inspect;

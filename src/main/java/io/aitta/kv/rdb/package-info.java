@@ -1,2 +1,0 @@
-/** Redis's serialization format for one value, as DUMP and RESTORE use it. Start at {@link io.aitta.kv.rdb.Rdb}. */
-package io.aitta.kv.rdb;

@@ -1,6 +1,0 @@
-/**
- * Runs Lua scripts over a {@code KeySpace}. Start with {@link io.aitta.kv.redis.scripts.ScriptCall}, which is one call
- * of a script. {@code ScriptEngine} adds the {@code redis} library to a {@code Sandbox}, and {@code LuaReplies}
- * converts between replies and Lua values.
- */
-package io.aitta.kv.redis.scripts;

@@ -1,2 +1,0 @@
-/** Streams and their consumer groups, as rows of a collection. {@code kv.redis.streams} has their commands. */
-package io.aitta.kv.stream;

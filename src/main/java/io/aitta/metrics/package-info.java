@@ -1,5 +1,0 @@
-/**
- * The metrics of a node: its Prometheus registry, the meters that other packages record to, the slow log, and the data
- * of {@code aitta info}. Start at {@link io.aitta.metrics.Metrics}; docs/reference/metrics.md lists every metric.
- */
-package io.aitta.metrics;

@@ -1,0 +1,65 @@
+package io.aitta.platform.internals;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import org.h2.engine.Database;
+import org.h2.engine.SessionLocal;
+import org.h2.jdbc.JdbcConnection;
+import org.h2.mvstore.DataUtils;
+import org.h2.mvstore.FileStore;
+import org.h2.mvstore.MVStore;
+import org.h2.mvstore.MVStoreException;
+import org.h2.mvstore.RandomAccessStore;
+
+/** The engine behind a JDBC connection to an embedded H2 database. It stays usable after the connection has failed. */
+public final class H2Engine {
+    private final Database database;
+
+    public H2Engine(Connection connection) throws SQLException {
+        database = ((SessionLocal) connection.unwrap(JdbcConnection.class).getSession()).getDatabase();
+    }
+
+    /** The version of the database's current state. Each chunk that H2 writes has a higher version than the last. */
+    public long currentVersion() {
+        return store().getCurrentVersion();
+    }
+
+    /** The size of the database's file, in bytes. */
+    public long fileBytes() {
+        return store().getFileStore().size();
+    }
+
+    /**
+     * Runs one step of compaction if the file, or its chunks, are filled to less than {@code fillPercent}.
+     *
+     * @param stepBytes about how many bytes the step may move
+     * @return whether another step may be useful
+     */
+    public boolean compact(int fillPercent, int stepBytes) {
+        MVStore store = store();
+        FileStore<?> file = store.getFileStore();
+        boolean more = false;
+        if (file.getFillRate() < fillPercent) {
+            ((RandomAccessStore) file).compactMoveChunks(fillPercent, stepBytes, store);
+            more = true;
+        }
+        if (file.getChunksFillRate() < fillPercent) {
+            more |= file.compact(fillPercent, stepBytes);
+        }
+        return more;
+    }
+
+    /** Closes the database without writing to its file. */
+    public void shutDownImmediately() {
+        database.shutdownImmediately();
+    }
+
+    /** Whether this exception itself, not one of its causes, says that H2 has found its file corrupt. */
+    public static boolean reportsCorruptFile(Throwable failure) {
+        return failure instanceof MVStoreException h2 && h2.getErrorCode() == DataUtils.ERROR_FILE_CORRUPT;
+    }
+
+    private MVStore store() {
+        return database.getStore().getMvStore();
+    }
+}

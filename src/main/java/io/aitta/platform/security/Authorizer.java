@@ -1,0 +1,48 @@
+package io.aitta.platform.security;
+
+import io.aitta.proto.v1.User;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Authenticates and authorizes the requests of all ports. Thread-safe, never blocks. */
+@FunctionalInterface
+public interface Authorizer {
+    /** Allows all requests. Used if no tokens are configured. */
+    Authorizer OPEN = authorization -> new Principal() {
+        @Override
+        public String name() {
+            return "anyone";
+        }
+
+        @Override
+        public void requireKnown() {}
+
+        @Override
+        public void require(Role role, String table) {}
+
+        @Override
+        public void requireEverywhere(Role role) {}
+
+        @Override
+        public void requireScripts() {}
+    };
+
+    /**
+     * Returns the caller of a request.
+     *
+     * @param authorization the value of the header {@code authorization}, such as {@code Bearer TOKEN}; null if it is
+     *     missing
+     * @throws AccessDenied if there is no token, or it is unknown; with the reason STARTING if the node cannot tell yet
+     */
+    Principal caller(@Nullable String authorization);
+
+    /** The users in this node's token file, one for each line, without their token hashes. */
+    default List<User> tokenFileUsers() {
+        return List.of();
+    }
+
+    /** The users from the cluster's topology that this node accepts, sorted by name, including their token hashes. */
+    default List<User> clusterUsers() {
+        return List.of();
+    }
+}

@@ -1,0 +1,44 @@
+package io.aitta.platform.security;
+
+import io.aitta.platform.config.ConfigSection;
+import io.aitta.platform.config.LocalPaths;
+import io.aitta.platform.config.Settings;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * The section {@code aitta.security}.
+ *
+ * @param insecure whether other machines may reach a node that is not protected
+ * @param tokens the file of tokens; if absent, all requests are allowed
+ * @param tls for the ports that clients use: gRPC, HTTP and Redis; empty if they are not encrypted
+ * @param issuers the authorities that clients trust, to validate the certificate of {@code tls}; empty if not known
+ * @param nodeTls for connections between nodes; empty if they are not encrypted
+ * @param reloadInterval how often the files are checked for changes
+ */
+public record SecuritySettings(
+        boolean insecure,
+        Optional<Path> tokens,
+        Optional<TlsFiles> tls,
+        Optional<Path> issuers,
+        Optional<TlsFiles> nodeTls,
+        Duration reloadInterval) {
+    private static final String SECTION = "aitta.security";
+
+    /** @throws io.aitta.platform.config.ConfigException if a setting is invalid; the message names its key */
+    public static SecuritySettings read(Settings settings) {
+        ConfigSection section = settings.section(SECTION);
+        return new SecuritySettings(
+                section.flag("insecure"),
+                file(section.string("token-file")),
+                TlsFiles.read(settings.section(SECTION + ".tls"), SECTION + ".tls", false),
+                file(settings.section(SECTION + ".tls").string("issuers")),
+                TlsFiles.read(settings.section(SECTION + ".node-tls"), SECTION + ".node-tls", true),
+                section.duration("reload-interval", Duration.ofMillis(100), Duration.ofHours(1)));
+    }
+
+    private static Optional<Path> file(String name) {
+        return name.isEmpty() ? Optional.empty() : Optional.of(LocalPaths.of(name));
+    }
+}

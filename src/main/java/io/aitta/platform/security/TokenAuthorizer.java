@@ -1,0 +1,209 @@
+package io.aitta.platform.security;
+
+import io.aitta.common.OutsideText;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.OldToken;
+import io.aitta.proto.v1.User;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Accepts the tokens of a token file and those of the cluster's users. Both can be replaced at any time, which also
+ * applies to open connections. The file takes precedence, so that no change to the cluster's users can lock out an
+ * administrator who is listed in the file.
+ *
+ * <p>Tokens are looked up by their SHA-256. A timing attack on the lookup can therefore reveal something about a hash,
+ * but nothing about a token.
+ */
+public final class TokenAuthorizer implements Authorizer {
+    private static final String BEARER = "Bearer ";
+
+    /**
+     * All tokens that are accepted at one time.
+     *
+     * @param byHash the tokens of {@code users}, by their hashes
+     * @param knowsUsers whether the cluster's users are known; false until the node has a topology
+     */
+    private record Accepted(TokenFile file, List<User> users, Map<String, TokenEntry> byHash, boolean knowsUsers) {
+        Optional<TokenEntry> holderOf(String hash) {
+            return file.holderOf(hash).or(() -> Optional.ofNullable(byHash.get(hash)));
+        }
+    }
+
+    private final LongSupplier wallMillis;
+    private volatile Accepted accepted;
+
+    /** Starts with a cluster that has no users. */
+    public TokenAuthorizer(TokenFile tokens) {
+        this(tokens, true, System::currentTimeMillis);
+    }
+
+    /**
+     * @param knowsUsers whether the cluster's users are already known. If not, tokens that are not in the file get the
+     *     retryable error STARTING until {@link #replaceUsers} is called
+     */
+    TokenAuthorizer(TokenFile tokens, boolean knowsUsers, LongSupplier wallMillis) {
+        this.accepted = new Accepted(tokens, List.of(), Map.of(), knowsUsers);
+        this.wallMillis = wallMillis;
+    }
+
+    /** Replaces the tokens of the file. */
+    public synchronized void replace(TokenFile tokens) {
+        accepted = new Accepted(tokens, accepted.users(), accepted.byHash(), accepted.knowsUsers());
+    }
+
+    /** Replaces the users of the cluster. Cheap if they are the same as before. */
+    public synchronized void replaceUsers(List<User> users) {
+        if (accepted.knowsUsers() && accepted.users().equals(users)) {
+            return;
+        }
+        var byHash = new HashMap<String, TokenEntry>();
+        for (User user : users) {
+            var grants = user.getGrantsList().stream()
+                    .flatMap(grant -> TokenFile.grants(grant).stream())
+                    .toList();
+            var entry = new TokenEntry(user.getName(), grants, !user.getNoScripts(), TokenEntry.NEVER);
+            byHash.put(user.getTokenHash(), entry);
+            for (OldToken old : user.getOldTokensList()) {
+                byHash.put(old.getTokenHash(), entry.expiringAt(old.getExpiresMillis()));
+            }
+        }
+        accepted = new Accepted(accepted.file(), List.copyOf(users), byHash, true);
+    }
+
+    @Override
+    public List<User> tokenFileUsers() {
+        return accepted.file().users();
+    }
+
+    @Override
+    public List<User> clusterUsers() {
+        return accepted.users();
+    }
+
+    @Override
+    public Principal caller(@Nullable String authorization) {
+        if (authorization == null || authorization.isBlank()) {
+            throw new AccessDenied(
+                    ErrorReason.NO_TOKEN, "this node requires a token: send the header 'authorization: Bearer TOKEN'");
+        }
+        if (!authorization.regionMatches(true, 0, BEARER, 0, BEARER.length())) {
+            throw new AccessDenied(
+                    ErrorReason.NO_TOKEN, "the header 'authorization' must be the word Bearer, a space and a token");
+        }
+        String token = authorization.substring(BEARER.length()).strip();
+        if (token.isEmpty() || token.length() > Tokens.MAX_CHARACTERS) {
+            throw unknown();
+        }
+        String hash = Tokens.hashed(token);
+        Accepted now = accepted;
+        var found = new Lookup(now, now.holderOf(hash));
+        if (found.holder().isEmpty() && !now.knowsUsers()) {
+            throw new AccessDenied(
+                    ErrorReason.STARTING,
+                    "this node is starting and does not know the cluster's users yet; try again, or ask another node");
+        }
+        return new TokenPrincipal(hash, found);
+    }
+
+    private static AccessDenied unknown() {
+        return new AccessDenied(
+                ErrorReason.UNKNOWN_TOKEN,
+                "this node does not know the token; it may have been revoked, or belong to another cluster");
+    }
+
+    private record Lookup(Accepted in, Optional<TokenEntry> holder) {}
+
+    private final class TokenPrincipal implements Principal {
+        private final String hash;
+        private final String name;
+        private volatile Lookup found;
+        /** The grants at the last call of {@link #takeRemovedGrants}. */
+        private volatile List<Grant> reported;
+
+        TokenPrincipal(String hash, Lookup found) {
+            this.hash = hash;
+            this.found = found;
+            var holder = valid(found);
+            this.name = holder.name();
+            this.reported = holder.grants();
+        }
+
+        private TokenEntry holder() {
+            Accepted now = accepted;
+            Lookup last = found;
+            if (last.in() != now) {
+                // Treat the token as revoked if it now belongs to another name. This caller would otherwise get the new
+                // permissions while acting under the old name.
+                last = new Lookup(
+                        now, now.holderOf(hash).filter(holder -> holder.name().equals(name)));
+                found = last;
+            }
+            return valid(last);
+        }
+
+        private TokenEntry valid(Lookup last) {
+            TokenEntry holder = last.holder().orElseThrow(TokenAuthorizer::unknown);
+            if (holder.expiresMillis() != TokenEntry.NEVER && wallMillis.getAsLong() >= holder.expiresMillis()) {
+                throw new AccessDenied(
+                        ErrorReason.UNKNOWN_TOKEN,
+                        "this token of '" + holder.name() + "' was replaced by a new one, and has expired");
+            }
+            return holder;
+        }
+
+        @Override
+        public String name() {
+            return name;
+        }
+
+        @Override
+        public void requireKnown() {
+            holder();
+        }
+
+        @Override
+        public List<Grant> takeRemovedGrants() {
+            var before = reported;
+            var now = holder().grants();
+            reported = now;
+            return before.equals(now)
+                    ? List.of()
+                    : before.stream().filter(grant -> !now.contains(grant)).toList();
+        }
+
+        @Override
+        public void require(Role role, String table) {
+            var holder = holder();
+            // System tables need the admin role, because _meta holds the token hashes and the scripts of all users.
+            if (table.startsWith("_") && !holder.may(Role.ADMIN, Grant.ALL)) {
+                throw denied("lacks the role 'admin' for all tables, which the system table '" + OutsideText.name(table)
+                        + "' needs");
+            }
+            if (!holder.may(role, table)) {
+                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + OutsideText.name(table) + "'";
+                throw denied("lacks the role '" + role.word() + "' for " + where);
+            }
+        }
+
+        @Override
+        public void requireEverywhere(Role role) {
+            require(role, Grant.ALL);
+        }
+
+        @Override
+        public void requireScripts() {
+            if (!holder().mayUseScripts()) {
+                throw denied("may not use scripts: it has '" + TokenFile.NO_SCRIPTS + "'");
+            }
+        }
+
+        private AccessDenied denied(String why) {
+            return new AccessDenied(ErrorReason.PERMISSION_DENIED, "the token of '" + name + "' " + why);
+        }
+    }
+}

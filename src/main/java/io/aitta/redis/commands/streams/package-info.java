@@ -1,0 +1,5 @@
+/**
+ * The Redis commands on streams and consumer groups. Start with {@link io.aitta.redis.commands.streams.StreamCommands}, which
+ * registers them all. The type itself is in {@code kv.stream}.
+ */
+package io.aitta.redis.commands.streams;

@@ -1,0 +1,2 @@
+/** Streams and their consumer groups, as rows of a collection. {@code kv.redis.streams} has their commands. */
+package io.aitta.redis.types.stream;

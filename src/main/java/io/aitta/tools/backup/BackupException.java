@@ -1,0 +1,63 @@
+package io.aitta.tools.backup;
+
+/** A backup or restore operation cannot be carried out. The message is one sentence for the user. */
+public class BackupException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    public BackupException(String sentence) {
+        super(sentence);
+    }
+
+    public BackupException(String sentence, Throwable cause) {
+        super(sentence, cause);
+    }
+
+    /** The location holds the backups of another cluster or scope, so retrying cannot help. */
+    static final class Mismatch extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        Mismatch(String sentence) {
+            super(sentence);
+        }
+    }
+
+    /** The cluster has another generation of a table than the one that was being read. */
+    static final class TableReplaced extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        TableReplaced(String table) {
+            super("the table '" + table + "' was replaced during the backup; start the backup again");
+        }
+    }
+
+    /** A backup and the log are of different histories, so the log cannot continue that backup. */
+    public static final class Forked extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        public Forked(String sentence) {
+            super(sentence);
+        }
+    }
+
+    /** A file is missing or corrupt. The message names it. */
+    public static class Corrupt extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        public Corrupt(String sentence) {
+            super(sentence);
+        }
+
+        Corrupt(String sentence, Throwable cause) {
+            super(sentence, cause);
+        }
+    }
+
+    /** A file is intact, but only an older release reads it. Retention keeps such a backup. */
+    static final class OldFormat extends Corrupt {
+        private static final long serialVersionUID = 1L;
+
+        OldFormat(String sentence) {
+            super(sentence);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package io.aitta.tools.backup;
+
+import io.aitta.tools.backup.BackupRepository.Catalog;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeSet;
+
+/**
+ * Deletes old backups with their part of the log, and what failed runs have left. Every backup that remains can be restored, even if the process
+ * is killed midway. It is safe to run while a new backup is being made: that backup is based on the newest backups,
+ * which are never deleted.
+ */
+public final class Retention {
+    private Retention() {}
+
+    /**
+     * @param made the backup that has just been completed
+     * @param keep how many of the newest backups with the same scope as {@code made} to keep, in addition to the
+     *     backups on which they are based; empty to keep all
+     * @return the numbers of the backups that were deleted, in ascending order
+     */
+    public static List<Integer> apply(BackupRepository repository, Backup made, OptionalInt keep) throws IOException {
+        var catalog = repository.catalog();
+        var alike = numbersOf(catalog, made.scope());
+        var oldestKept = keep.stream()
+                .filter(count -> count <= alike.size())
+                .mapToObj(count -> alike.get(alike.size() - count))
+                .findAny();
+        return deleteBefore(repository, catalog, made, oldestKept);
+    }
+
+    /**
+     * Like {@link #apply}, but keeps the backup {@code oldestKept} and all later ones, instead of a fixed number.
+     *
+     * @param newest the newest backup in the catalog that has the scope to which the retention applies
+     * @param oldestKept the number of the oldest backup with that scope to keep; empty to keep all
+     */
+    static List<Integer> deleteBefore(
+            BackupRepository repository, Catalog catalog, Backup newest, Optional<Integer> oldestKept)
+            throws IOException {
+        var expired = oldestKept
+                .map(oldest -> expired(catalog, newest.scope(), oldest))
+                .orElseGet(TreeSet::new);
+        var oldestFull = catalog.fullBackups(newest.scope()).stream()
+                .filter(backup -> !expired.contains(backup.number()))
+                .findFirst();
+        if (oldestKept.isPresent() && oldestFull.isPresent()) {
+            catalog.tableCopies().stream()
+                    .filter(copy -> copy.copyFor().equals(Optional.of(newest.scope()))
+                            && copy.number() < oldestFull.get().number())
+                    .forEach(copy -> expired.add(copy.number()));
+        }
+        // Delete the newest first, so that no backup outlasts the backup on which it is based.
+        for (int number : expired.descendingSet()) {
+            repository.deleteManifest(number);
+        }
+        for (String directory : catalog.directories()) {
+            int number = BackupRepository.numberOf(directory);
+            // A higher number may belong to a run in progress.
+            if (expired.contains(number) || number <= newest.number() && !isInUse(catalog, directory)) {
+                repository.storage().deleteDirectory(directory);
+            }
+        }
+
+        if (oldestKept.isPresent() && oldestFull.isPresent()) {
+            deleteLogBefore(repository.log(), oldestFull.get());
+        }
+        return List.copyOf(expired);
+    }
+
+    private static void deleteLogBefore(BackupLog log, Manifest backup) throws IOException {
+        var head = log.head(log.list()).orElse(null);
+        if (head != null && head.checkpoint().scope().equals(backup.scope())) {
+            log.deleteBefore(head.listing(), head.startOf(backup));
+        }
+    }
+
+    private static List<Integer> numbersOf(Catalog catalog, Manifest.Scope scope) {
+        return catalog.withoutTableCopies().backups().stream()
+                .filter(backup -> backup.scope().equals(scope))
+                .map(Backup::number)
+                .toList();
+    }
+
+    private static boolean isInUse(Catalog catalog, String directory) {
+        return catalog.unreadable().containsKey(BackupRepository.numberOf(directory))
+                || catalog.manifests().stream()
+                        .anyMatch(manifest -> manifest.directory().equals(directory));
+    }
+
+    /**
+     * The numbers of the backups to delete. Backups with another scope are kept, because they may be the only backups
+     * of a table, or of the users.
+     */
+    private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int oldestKept) {
+        var expired = new TreeSet<>(numbersOf(catalog, scope));
+        catalog.unreadable().forEach((number, problem) -> {
+            if (!(problem instanceof BackupException.OldFormat)) {
+                expired.add(number);
+            }
+        });
+        expired.tailSet(oldestKept).clear();
+        var kept = new TreeSet<>(catalog.unreadable().keySet());
+        catalog.backups().forEach(backup -> kept.add(backup.number()));
+        kept.removeAll(expired);
+        var needed = withBases(catalog, kept);
+        expired.removeAll(needed);
+        // The log is kept from the base on, so deleting these increments would free nothing.
+        catalog.increments().stream()
+                .filter(increment -> needed.contains(increment.base()))
+                .forEach(increment -> expired.remove(increment.number()));
+        return expired;
+    }
+
+    /**
+     * Returns the numbers of these backups, and of all backups on which they are based. A backup whose manifest is
+     * unreadable is assumed to need all older backups.
+     */
+    private static NavigableSet<Integer> withBases(Catalog catalog, Collection<Integer> numbers) {
+        var needed = new TreeSet<>(numbers);
+        for (Integer number = needed.floor(Integer.MAX_VALUE); number != null; number = needed.lower(number)) {
+            if (catalog.unreadable().containsKey(number)) {
+                int unreadable = number;
+                catalog.backups().stream()
+                        .map(Backup::number)
+                        .filter(older -> older < unreadable)
+                        .forEach(needed::add);
+                needed.addAll(catalog.unreadable().headMap(number).keySet());
+            } else {
+                catalog.backup(number).ifPresent(backup -> needed.addAll(backup.bases()));
+            }
+        }
+        return needed;
+    }
+}

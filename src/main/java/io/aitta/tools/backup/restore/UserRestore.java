@@ -1,0 +1,68 @@
+package io.aitta.tools.backup.restore;
+
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.User;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** Creates the users of a backup in another cluster, and counts them. For one use by one thread. */
+final class UserRestore {
+    private final RestoreTarget target;
+    private final Consumer<String> warnings;
+    private final Runnable checkStopped;
+    private int wanted;
+    private int restored;
+
+    /** @param checkStopped is called before each user, and may throw to abort */
+    UserRestore(RestoreTarget target, Consumer<String> warnings, Runnable checkStopped) {
+        this.target = target;
+        this.warnings = warnings;
+        this.checkStopped = checkStopped;
+    }
+
+    /** @param fromCluster the id of the cluster that was backed up */
+    void restore(List<User> users, String fromCluster) {
+        if (!users.isEmpty() && target.isOrWas(fromCluster)) {
+            warnings.accept("users are not restored into their own cluster, where revoked tokens would work again");
+            return;
+        }
+        wanted = users.size();
+        for (User user : users) {
+            checkStopped.run();
+            try {
+                create(user);
+            } catch (AittaException.Rejected rejected) {
+                if (rejected.reason() == ErrorReason.AUTHENTICATION_OFF) {
+                    warnings.accept(
+                            "users are not restored: " + rejected.getMessage()
+                                    + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
+                    return;
+                } else if (rejected.reason() != ErrorReason.USER_EXISTS) {
+                    throw rejected;
+                }
+                warnings.accept(
+                        "user '" + user.getName() + "' is not restored: " + rejected.getMessage()
+                                + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
+            }
+        }
+    }
+
+    private void create(User user) {
+        target.createUser(user);
+        restored++;
+        if (user.getOldTokensCount() > 0) {
+            warnings.accept("user '" + user.getName() + "' was rotating its token; only the newest one is restored");
+        }
+    }
+
+    /** The number of users that now exist as they were in the backup. */
+    int restored() {
+        return restored;
+    }
+
+    /** The number of users that the cluster has rejected. */
+    int leftOut() {
+        return wanted - restored;
+    }
+}

@@ -1,0 +1,40 @@
+package io.aitta.tools.bench;
+
+/** The time span of a run, by {@link System#nanoTime}. Operations that are due before {@code measured} are warm-up. */
+final class RunInterval {
+    private final long begin;
+    private final long measured;
+    private final LatencyStats warmUp;
+    private final LatencyStats stats;
+    private volatile long end;
+
+    RunInterval(long begin, long measured, long end, LatencyStats warmUp, LatencyStats stats) {
+        this.begin = begin;
+        this.measured = measured;
+        this.end = end;
+        this.warmUp = warmUp;
+        this.stats = stats;
+    }
+
+    long begin() {
+        return begin;
+    }
+
+    /** Stops the run early: no operation starts after this time. */
+    void stop(long now) {
+        end = now;
+    }
+
+    boolean isOver(long now) {
+        return now - end >= 0;
+    }
+
+    /** Returns the statistics for operations that were due at this time. */
+    LatencyStats statsAt(long due) {
+        return isWarmUp(due) ? warmUp : stats;
+    }
+
+    boolean isWarmUp(long due) {
+        return due - measured < 0;
+    }
+}

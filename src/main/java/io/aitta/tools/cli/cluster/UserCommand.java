@@ -1,0 +1,288 @@
+package io.aitta.tools.cli.cluster;
+
+import io.aitta.client.AittaException;
+import io.aitta.platform.security.Tokens;
+import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.ChangeUserResponse;
+import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.ListUsersResponse;
+import io.aitta.proto.v1.RevokeUserRequest;
+import io.aitta.proto.v1.RotateTokenRequest;
+import io.aitta.proto.v1.User;
+import io.aitta.tools.cli.command.CommandException;
+import io.aitta.tools.cli.command.CommandGroup;
+import io.aitta.tools.cli.command.ExitStatus;
+import io.aitta.tools.cli.command.JsonResponse;
+import io.aitta.tools.cli.text.Durations;
+import io.aitta.tools.cli.text.Json;
+import io.aitta.tools.cli.text.TextTable;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Groups the user commands. */
+@Command(
+        name = "user",
+        description = {
+            "Creates, lists, changes and revokes the users of the cluster.",
+            "The cluster stores the hashes of their tokens. A change applies to all nodes and to open connections. These "
+                    + "commands need the role admin for all tables; the first administrator comes from 'aitta token create'."
+        },
+        subcommands = {
+            UserCommand.CreateCommand.class,
+            UserCommand.ListCommand.class,
+            UserCommand.AlterCommand.class,
+            UserCommand.RotateCommand.class,
+            UserCommand.RevokeCommand.class
+        })
+final class UserCommand extends CommandGroup {
+    private static final String GRANT = "ROLE[:TABLE,..]";
+    private static final String ROLES =
+            "admin, read-write or read-only; each includes those after it. With tables, only "
+                    + "for these, by name or prefix (orders.*).";
+    private static final String TOKEN_JSON = "JSON: {\"epoch\",\"warnings\":[..],\"token\"}; no token with --hash";
+
+    /** A command that changes one user. */
+    abstract static class ForUser extends AdminCliCommand {
+        @Parameters(index = "0", paramLabel = "NAME", description = "The user: letters, digits, '@', '.', '_' and '-'.")
+        String name;
+
+        final int printChange(String what, ChangeUserResponse response) {
+            response.getWarningsList().forEach(this::warn);
+            return printResult(sentence(what, response), response);
+        }
+
+        final String sentence(String what, ChangeUserResponse response) {
+            return "user " + name + " " + what + ", epoch " + response.getEpoch();
+        }
+    }
+
+    /** A command that gives a user a token. It creates the token itself, and sends only the hash. */
+    abstract static class WithToken extends ForUser {
+        @Option(
+                names = "--hash",
+                paramLabel = "HASH",
+                description = "Use a token that you have already, by its hash from 'aitta token hash'. It must be "
+                        + "random, not a password.")
+        private @Nullable String hash;
+
+        /**
+         * Sends a new token's hash to the cluster, and prints the token. With --hash, sends that hash instead.
+         *
+         * @param change sends the request with the given hash
+         */
+        final int issueToken(String what, Function<String, ChangeUserResponse> change) {
+            if (hash != null) {
+                return printChange(what, change.apply(hash));
+            }
+            String token = Tokens.create();
+            ChangeUserResponse response;
+            try {
+                response = change.apply(Tokens.hashed(token));
+            } catch (AittaException.OutcomeUnknown unknown) {
+                printResult(token, () -> Json.object().put("token", token));
+                throw new CommandException(
+                        ExitStatus.OUTCOME_UNKNOWN,
+                        CommandException.describe(unknown) + ". Keep the token, and repeat the command with --hash "
+                                + Tokens.hashed(token));
+            }
+            response.getWarningsList().forEach(this::warn);
+            if (!isJson()) {
+                warn(sentence(what, response) + "; the token is shown only once");
+            }
+            return printResult(token, () -> Json.of(response).put("token", token));
+        }
+    }
+
+    @Command(
+            name = "create",
+            description = {
+                "Creates a user, and prints its token.",
+                "Only the token goes to standard output. It is stored nowhere: give it to its user. It is also printed if "
+                        + "the outcome is unknown (exit code 4); repeating the command with --hash is then safe."
+            },
+            footerHeading = TOKEN_JSON,
+            footer = {
+                "  aitta user create alice admin",
+                "  aitta user create orders-app read-write:orders,orders.* read-only:catalog > orders.token",
+                "  aitta user create reports read-only --no-scripts"
+            })
+    static final class CreateCommand extends WithToken {
+        @Parameters(index = "1..*", arity = "1..*", paramLabel = GRANT, description = ROLES)
+        private List<String> grants;
+
+        @Option(names = "--no-scripts", description = "The user may not store or run Lua scripts (EVAL, SCRIPT).")
+        private boolean withholdsScripts;
+
+        @Override
+        int execute() {
+            var request = CreateUserRequest.newBuilder()
+                    .setName(name)
+                    .addAllGrants(grants)
+                    .setNoScripts(withholdsScripts);
+            return issueToken("created", hash -> admin().createUser(
+                            request.setTokenHash(hash).build()));
+        }
+    }
+
+    @Command(
+            name = "list",
+            description = {
+                "Lists the users with their permissions.",
+                "The list includes the lines of the token file of the node that responds."
+            },
+            footer = {"  aitta user list", "  aitta -o json user list | jq -r '.users[].name'"})
+    @JsonResponse(ListUsersResponse.class)
+    static final class ListCommand extends AdminCliCommand {
+        private record Row(User user, String storedIn) {}
+
+        @Override
+        int execute() {
+            var response = admin().listUsers(ListUsersRequest.getDefaultInstance());
+            if (response.getAuthenticationOff()) {
+                warn("authentication is off: the node has no token file, so it lets anybody do anything");
+            }
+            return print(response, ListCommand::text);
+        }
+
+        private static String text(ListUsersResponse response) {
+            return new TextTable<Row>()
+                    .column("USER", row -> row.user().getName())
+                    .column("STORED IN", Row::storedIn)
+                    .column("SCRIPTS", row -> row.user().getNoScripts() ? "no" : "yes")
+                    .column("OLD TOKENS UNTIL", row -> oldTokens(row.user()))
+                    .column("GRANTS", row -> String.join(" ", row.user().getGrantsList()))
+                    .of(Stream.concat(
+                                    response.getTokenFileUsersList().stream().map(user -> new Row(user, "token file")),
+                                    response.getUsersList().stream().map(user -> new Row(user, "cluster")))
+                            .toList());
+        }
+
+        private static String oldTokens(User user) {
+            return user.getOldTokensList().stream()
+                    .map(old -> Instant.ofEpochMilli(old.getExpiresMillis())
+                            .truncatedTo(ChronoUnit.SECONDS)
+                            .toString())
+                    .collect(Collectors.joining(","));
+        }
+    }
+
+    @Command(
+            name = "alter",
+            description = {
+                "Changes the permissions of a user.",
+                "The given roles replace all that the user had. What is not given stays as it is, also the token."
+            },
+            footer = {
+                "  aitta user alter orders-app read-write:orders read-only:catalog,prices",
+                "  aitta user alter reports --scripts",
+                "  aitta user alter orders-app --end-overlap"
+            })
+    @JsonResponse(ChangeUserResponse.class)
+    static final class AlterCommand extends ForUser {
+        @Parameters(index = "1..*", arity = "0..*", paramLabel = GRANT, description = ROLES)
+        private List<String> grants = List.of();
+
+        @Option(names = "--no-scripts", description = "The user may not store or run Lua scripts.")
+        private boolean withholdsScripts;
+
+        @Option(names = "--scripts", description = "The user may store and run Lua scripts.")
+        private boolean allowsScripts;
+
+        @Option(
+                names = "--end-overlap",
+                description = "Revoke the old tokens that still work after 'aitta user rotate'.")
+        private boolean endsOverlap;
+
+        @Override
+        int execute() {
+            if (withholdsScripts && allowsScripts) {
+                throw CommandException.badInput("give either --scripts or --no-scripts, not both");
+            }
+            if (grants.isEmpty() && !withholdsScripts && !allowsScripts && !endsOverlap) {
+                throw CommandException.badInput(
+                        "nothing would change; give roles, --scripts, --no-scripts or --end-overlap");
+            }
+            var request = AlterUserRequest.newBuilder()
+                    .setName(name)
+                    .addAllGrants(grants)
+                    .setEndOverlap(endsOverlap);
+            if (withholdsScripts || allowsScripts) {
+                request.setNoScripts(withholdsScripts);
+            }
+            return printChange("altered", admin().alterUser(request.build()));
+        }
+    }
+
+    @Command(
+            name = "rotate",
+            description = {
+                "Gives a user a new token, and prints it.",
+                "During the overlap both tokens work, so that applications can be restarted one by one. After it, "
+                        + "connections with the old token are closed. The output is that of 'aitta user create'."
+            },
+            footerHeading = TOKEN_JSON,
+            footer = {
+                "  aitta user rotate orders-app --overlap 1h > orders.token",
+                "  aitta user rotate alice --overlap 0          the old token has leaked"
+            })
+    static final class RotateCommand extends WithToken {
+        @Option(
+                names = "--overlap",
+                required = true,
+                paramLabel = "TIME",
+                description = "How long the old token keeps working, such as 0, 10m or 7d; at most 30d.")
+        private String overlap;
+
+        @Override
+        int execute() {
+            long millis = Durations.parse(overlap)
+                    .orElseThrow(() -> CommandException.badInput(
+                            "--overlap is a time such as 0, 10m or 7d, not '" + overlap + "'"))
+                    .toMillis();
+            var request = RotateTokenRequest.newBuilder().setName(name).setOverlapMillis(millis);
+            return issueToken("has a new token", hash -> admin().rotateToken(
+                            request.setTokenHash(hash).build()));
+        }
+    }
+
+    @Command(
+            name = "revoke",
+            description = {
+                "Removes a user with all its tokens, and closes its connections.",
+                "A node that is cut off accepts the tokens until it is back; a warning names such nodes. If there is no "
+                        + "such user, the exit code is 1."
+            },
+            footer = "  aitta user revoke alice")
+    @JsonResponse(ChangeUserResponse.class)
+    static final class RevokeCommand extends ForUser {
+        @Option(names = "--if-exists", description = "Succeed if there is no such user.")
+        private boolean ifExists;
+
+        @Override
+        int execute() {
+            var request = RevokeUserRequest.newBuilder().setName(name).setIfExists(ifExists);
+            try {
+                return printChange("revoked", admin().revokeUser(request.build()));
+            } catch (AittaException.OutcomeUnknown unknown) {
+                // Retry once. The first attempt may have removed the user, so a missing user now counts as success.
+                try {
+                    return printChange(
+                            "revoked",
+                            admin().revokeUser(request.setIfExists(true).build()));
+                } catch (AittaException stillUnknown) {
+                    unknown.addSuppressed(stillUnknown);
+                    throw unknown;
+                }
+            }
+        }
+    }
+}

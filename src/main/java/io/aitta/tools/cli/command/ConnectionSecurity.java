@@ -1,0 +1,68 @@
+package io.aitta.tools.cli.command;
+
+import io.aitta.client.AittaClient;
+import io.aitta.platform.config.LocalPaths;
+import io.aitta.tools.cli.text.Text;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.Map;
+
+/**
+ * The TLS and token settings for a command's connections.
+ *
+ * @param tls whether connections are encrypted; {@code ca} implies it
+ * @param ca a PEM file of trusted certificate authorities; empty for the JVM's default trust store
+ * @param tokenFile a file containing only a token; empty if none. A token on the command line would be visible to all
+ *     users of the machine
+ */
+public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
+    private static final int MAX_CHARACTERS = 512;
+
+    public static ConnectionSecurity of(Map<String, String> environment) {
+        return new ConnectionSecurity(
+                false, environment.getOrDefault("AITTA_CA", ""), environment.getOrDefault("AITTA_TOKEN_FILE", ""));
+    }
+
+    /** Fails with bad input if a file cannot be used. */
+    public void applyTo(AittaClient.Builder client) {
+        try {
+            if (!ca.isBlank()) {
+                client.tls(LocalPaths.of(ca));
+            } else if (tls) {
+                client.tls();
+            }
+        } catch (IllegalArgumentException wrong) {
+            throw CommandException.badInput("--ca (or AITTA_CA): " + wrong.getMessage());
+        }
+        if (tokenFile.isBlank()) {
+            return;
+        }
+        if (Files.isRegularFile(LocalPaths.of(tokenFile))) {
+            client.tokenSource(this::token);
+        } else {
+            // A pipe can be read only once.
+            client.token(token());
+        }
+    }
+
+    /** Returns whether the text is one word of printable ASCII, as an HTTP header needs. */
+    public static boolean isToken(String text) {
+        return !text.isEmpty() && text.chars().allMatch(c -> c > ' ' && c < 127);
+    }
+
+    /** Reads the token file. Fails with bad input if it cannot be used. */
+    public String token() {
+        try (var file = Files.newInputStream(LocalPaths.of(tokenFile))) {
+            String token = new String(file.readNBytes(2 * MAX_CHARACTERS), StandardCharsets.UTF_8).strip();
+            if (token.length() > MAX_CHARACTERS || !isToken(token)) {
+                throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
+                        + " must hold one token and nothing else");
+            }
+            return token;
+        } catch (IOException e) {
+            throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
+                    + " cannot be read: " + ValueFiles.describe(e));
+        }
+    }
+}

@@ -1,0 +1,44 @@
+package io.aitta.tools.cli.command;
+
+import java.io.BufferedOutputStream;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+
+/**
+ * The streams and the environment of a command.
+ *
+ * @param in standard input, as bytes
+ * @param out results, and nothing else; as bytes, text in UTF-8
+ * @param err errors and progress
+ * @param environment the environment variables
+ * @param terminal whether both input and output are a terminal
+ */
+public record IoStreams(
+        InputStream in, PrintStream out, PrintStream err, Map<String, String> environment, boolean terminal) {
+    /** Returns whether output may have colours: at a terminal, unless NO_COLOR is set (no-color.org). */
+    public boolean colours() {
+        return terminal && environment.getOrDefault("NO_COLOR", "").isEmpty();
+    }
+
+    @SuppressWarnings("SystemConsoleNull") // the launcher sets jdk.console so that newer JDKs return null too
+    public static IoStreams ofProcess() {
+        var out = resultsTo(new FileOutputStream(FileDescriptor.out));
+        var err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
+        return new IoStreams(System.in, out, err, System.getenv(), System.console() != null);
+    }
+
+    /**
+     * Returns a buffered stream for results, with text in UTF-8. System.out would use the locale's encoding, and write
+     * bytes one by one.
+     *
+     * @return a stream that throws {@link ResultStream.Failure} once {@code stream} cannot be written
+     */
+    public static PrintStream resultsTo(OutputStream stream) {
+        return new PrintStream(new BufferedOutputStream(new ResultStream(stream)), false, StandardCharsets.UTF_8);
+    }
+}

@@ -1,0 +1,314 @@
+package io.aitta.tools.cli.keys;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyCount;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ScanEntry;
+import io.aitta.client.ScanOptions;
+import io.aitta.client.ScanPage;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.proto.v1.ValueType;
+import io.aitta.tools.cli.command.CliCommand;
+import io.aitta.tools.cli.command.CommandException;
+import io.aitta.tools.cli.command.ExitStatus;
+import io.aitta.tools.cli.command.InterruptHandler;
+import io.aitta.tools.cli.command.Numbers;
+import io.aitta.tools.cli.command.Values;
+import io.aitta.tools.cli.text.Json;
+import io.aitta.tools.cli.text.Text;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The commands for the keys of a range or of a whole table. */
+final class RangeCommands {
+    private RangeCommands() {}
+
+    @Command(
+            name = "scan",
+            description = {
+                "Prints the keys of a table or of a range, with their values.",
+                "Each line has KEY, a tab and the value, escaped as by mget; with --keys-only just the key. "
+                        + "Keys come in no particular order unless --ordered is given. Each partition is read "
+                        + "from a snapshot. Only one page is held in memory. Ctrl-C stops the scan after a "
+                        + "whole line, with exit code 130.",
+                "--page prints one page, and a cursor on stderr. To get the next page, run the command again "
+                        + "with --cursor and the same range, within 30 s unless --relaxed is given."
+            },
+            footerHeading =
+                    """
+            JSON: a line for each key: {"key","value","encoding","version","remaining_millis"};
+                  without value and encoding with --keys-only;
+                  a key that is not UTF-8 is in base64, with "key_encoding":"base64";
+                  a collection has "type" and "fields", the number of its elements, and no value;
+                  after a page {"cursor"}, null at the end
+            """,
+            footer = {
+                "  aitta scan --prefix user: --limit 10",
+                "  aitta scan --tag acct --keys-only",
+                "  aitta scan --from 2026-01 --to 2026-02 --ordered -o json | jq -r .key",
+                "  aitta scan --page --limit 100",
+                "  aitta scan --page --limit 100 --cursor CAESBWs6MTAw"
+            })
+    static final class ScanCommand extends CliCommand {
+        @Mixin
+        private RangeMixin range;
+
+        @Option(names = "--keys-only", description = "Print no values.")
+        private boolean keysOnly;
+
+        @Option(
+                names = "--ordered",
+                description = "Print the keys in the order of their bytes. This is slower, unless the table has an "
+                        + "ordered index. If it spans partitions, each page is read from new snapshots.")
+        private boolean ordered;
+
+        @Option(names = "--limit", paramLabel = "N", description = "The maximum number of keys to print.")
+        private @Nullable Long limit;
+
+        @Option(
+                names = "--relaxed",
+                description =
+                        "If the snapshot of a partition expires (after 30 s, or with its node), continue with a newer "
+                                + "one instead of failing with SCAN_EXPIRED.")
+        private boolean relaxed;
+
+        @Option(names = "--page", description = "Print one page, and the cursor of the next.")
+        private boolean page;
+
+        @Option(names = "--cursor", paramLabel = "C", description = "Print the page after this cursor.")
+        private @Nullable String cursor;
+
+        @Option(names = "--hex", description = "Print the values as hex digits.")
+        private boolean hex;
+
+        @Mixin
+        private ReadMixin reads;
+
+        @Override
+        @SuppressWarnings("try")
+        public Integer call() {
+            ScanOptions options = options();
+            AittaTable table = reads.applyTo(table());
+            KeyRange keys = range.range();
+            if (page || cursor != null) {
+                return printPage(table.scanPage(keys, options, decoded(cursor)).await());
+            }
+            Thread running = Thread.currentThread();
+            try (var interrupts = InterruptHandler.onCtrlC(running::interrupt)) {
+                return stream(table, keys, options);
+            }
+        }
+
+        private ScanOptions options() {
+            Numbers.checkLimit(limit);
+            ScanOptions options = limit == null ? ScanOptions.DEFAULT : ScanOptions.DEFAULT.limit(limit);
+            options = keysOnly ? options.keysOnly() : options;
+            options = ordered ? options.ordered() : options;
+            return relaxed ? options.relaxed() : options;
+        }
+
+        private int stream(AittaTable table, KeyRange keys, ScanOptions options) {
+            try (var entries = table.scan(keys, options)) {
+                while (!interrupted() && entries.hasNext()) {
+                    print(entries.next());
+                }
+            } catch (AittaException e) {
+                if (!interrupted()) {
+                    throw e;
+                }
+            }
+            return interrupted() ? ExitStatus.INTERRUPTED : ExitStatus.DONE;
+        }
+
+        private static boolean interrupted() {
+            return Thread.currentThread().isInterrupted();
+        }
+
+        private int printPage(ScanPage page) {
+            page.entries().forEach(this::print);
+            String next = page.isLast() ? null : Values.formatToken(page.cursor());
+            if (isJson()) {
+                printJson(Json.object().put("cursor", next));
+            } else {
+                warn(next == null ? "this was the last page" : "there may be more: --cursor " + next);
+            }
+            return ExitStatus.DONE;
+        }
+
+        private static ByteString decoded(@Nullable String cursor) {
+            if (cursor == null) {
+                return ByteString.EMPTY;
+            }
+            try {
+                return Values.parseToken(cursor);
+            } catch (IllegalArgumentException e) {
+                throw CommandException.badInput(Text.quote(cursor) + " is not a cursor; 'scan --page' prints one");
+            }
+        }
+
+        private void print(ScanEntry entry) {
+            if (isJson()) {
+                printJson(json(entry));
+                return;
+            }
+            if (keysOnly) {
+                printLine(entry.key());
+            } else if (entry.type() == ValueType.VALUE_TYPE_JSON) {
+                printLine(entry.key(), "\t(a JSON document)");
+            } else if (entry.isLargeBitmap()) {
+                printLine(entry.key(), "\t(a bitmap, bytes: " + entry.fields() + ")");
+            } else if (entry.type() != ValueType.VALUE_TYPE_STRING) {
+                printLine(entry.key(), "\t(a " + ValueTypes.name(entry.type()) + ", elements: " + entry.fields() + ")");
+            } else {
+                printLine(entry.key(), "\t", Values.encode(entry.value().bytes(), hex));
+            }
+        }
+
+        private ObjectNode json(ScanEntry entry) {
+            var json = Json.object();
+            Values.putKey(json, "key", entry.key());
+            Values.put(json, entry.value(), hex);
+            if (keysOnly || entry.type() != ValueType.VALUE_TYPE_STRING || entry.isLargeBitmap()) {
+                json.remove("value");
+                json.remove("encoding");
+            }
+            if (entry.fields() > 0) {
+                json.put("type", ValueTypes.name(entry.type())).put("fields", entry.fields());
+            }
+            return json;
+        }
+    }
+
+    @Command(
+            name = "count",
+            description = {
+                "Prints the number and size of the keys in a table or in a range.",
+                "The form is 'KEYS keys, BYTES bytes', after 'about' if it is an estimate. The size is that "
+                        + "of keys, values and the elements of collections, before compression and without replicas. "
+                        + "With --tag the number of keys is exact."
+            },
+            footerHeading = "JSON: {\"keys\",\"bytes\",\"exact\"}",
+            footer = {"  aitta count", "  aitta -t users count --prefix user:", "  aitta -o json count | jq .keys"})
+    static final class CountCommand extends CliCommand {
+        @Mixin
+        private RangeMixin range;
+
+        @Mixin
+        private ReadMixin reads;
+
+        @Override
+        public Integer call() {
+            KeyCount count = reads.applyTo(table()).count(range.range()).await();
+            return printResult(
+                    (count.exact() ? "" : "about ") + count.keys() + " keys, " + count.bytes() + " bytes",
+                    () -> Json.of(count));
+        }
+    }
+
+    @Command(
+            name = "delrange",
+            description = {
+                "Removes all keys of a range. This cannot be undone.",
+                "Prints OK. This is atomic within each partition, not over all of them. With --tag, keys are "
+                        + "removed one by one; after an interruption, run the command again to remove the rest. For a "
+                        + "whole table use flush."
+            },
+            footerHeading = "JSON: {\"done\"}; with --ack fast {\"sent\"}",
+            footer = {
+                "  aitta delrange --prefix session: --yes",
+                "  aitta delrange --prefix '{acct}' --yes",
+                "  aitta delrange --from 2025 --to 2026 --yes"
+            })
+    static final class DelrangeCommand extends CliCommand {
+        @Mixin
+        private RangeMixin range;
+
+        @Option(names = "--yes", description = "Required, because the data is lost.")
+        private boolean yes;
+
+        @Mixin
+        private WriteMixin writes;
+
+        @Override
+        public Integer call() {
+            if (!range.isGiven()) {
+                throw CommandException.badInput(
+                        "say which keys, with --prefix, --tag, --from or --to; 'aitta flush' removes all of a table");
+            }
+            if (!yes) {
+                throw CommandException.badInput("this would remove keys of table "
+                        + Text.quote(settings().table())
+                        + " for good; add --yes if that is what you want, and see with 'aitta scan' which they are");
+            }
+            writes.applyTo(table()).deleteRange(range.range()).await();
+            return writes.done(this);
+        }
+    }
+
+    @Command(
+            name = "flush",
+            description = {
+                "Removes all keys of a table, but not the table. This cannot be undone.",
+                "Prints OK. This is atomic within each partition, not over all of them."
+            },
+            footerHeading = "JSON: {\"done\"}; with --ack fast {\"sent\"}",
+            footer = "  aitta -t cache flush --yes")
+    static final class FlushCommand extends CliCommand {
+        @Option(names = "--yes", description = "Required, because the data is lost.")
+        private boolean yes;
+
+        @Mixin
+        private WriteMixin writes;
+
+        @Override
+        public Integer call() {
+            if (!yes) {
+                throw CommandException.badInput("this would remove all keys of table "
+                        + Text.quote(settings().table()) + " for good; add --yes if that is what you want");
+            }
+            writes.applyTo(table()).flush().await();
+            return writes.done(this);
+        }
+    }
+
+    /** The options for a range of keys. A key must match all options that are given. */
+    private static final class RangeMixin {
+        @Option(names = "--prefix", paramLabel = "P", description = "Keys that begin with this.")
+        private @Nullable String prefix;
+
+        @Option(
+                names = "--tag",
+                paramLabel = "TAG",
+                description =
+                        "Keys with this hash tag, without its braces. This reads every key of the tag's partition.")
+        private @Nullable String tag;
+
+        @Option(
+                names = "--from",
+                paramLabel = "KEY",
+                description = "The first key of the range, in the order of bytes.")
+        private @Nullable String from;
+
+        @Option(names = "--to", paramLabel = "KEY", description = "The first key after the range.")
+        private @Nullable String to;
+
+        boolean isGiven() {
+            return prefix != null || tag != null || from != null || to != null;
+        }
+
+        KeyRange range() {
+            KeyRange range = KeyRange.between(bytes(from), bytes(to));
+            range = prefix == null ? range : range.withPrefix(bytes(prefix));
+            return tag == null ? range : range.withTag(bytes(tag));
+        }
+
+        private static ByteString bytes(@Nullable String text) {
+            return text == null ? ByteString.EMPTY : Values.utf8(text);
+        }
+    }
+}

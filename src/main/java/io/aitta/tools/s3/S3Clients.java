@@ -1,0 +1,191 @@
+package io.aitta.tools.s3;
+
+import io.aitta.common.TrustFile;
+import io.aitta.platform.config.ConfigException;
+import io.aitta.platform.config.LocalPaths;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import javax.net.ssl.TrustManager;
+import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+import software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
+import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
+import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.exception.SdkClientException;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.sts.StsClient;
+import software.amazon.awssdk.services.sts.auth.StsAssumeRoleWithWebIdentityCredentialsProvider;
+import software.amazon.awssdk.services.sts.model.AssumeRoleWithWebIdentityRequest;
+
+/** Configures the S3 client from the environment variables of the AWS CLI. */
+record S3Clients(Map<String, String> environment) {
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
+
+    /**
+     * The time limit of one attempt of a request. It ends an upload that the server has stopped reading, since a socket
+     * has no timeout for writes.
+     */
+    private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(5);
+
+    private static final int ATTEMPTS = 6;
+
+    /** @throws ConfigException if a variable is invalid or missing */
+    S3Client create() {
+        var endpoint = variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL").map(S3Clients::endpoint);
+        var http = UrlConnectionHttpClient.builder()
+                .connectionTimeout(CONNECT_TIMEOUT)
+                .socketTimeout(READ_TIMEOUT);
+        variable("AWS_CA_BUNDLE")
+                .map(S3Clients::trusting)
+                .ifPresent(trust -> http.tlsTrustManagersProvider(() -> trust));
+        var retries = AwsRetryStrategy.standardRetryStrategy().toBuilder()
+                .maxAttempts(ATTEMPTS)
+                .build();
+        var client = S3Client.builder()
+                .credentialsProvider(credentials(http, endpoint.isPresent()))
+                .region(region(endpoint.isPresent()))
+                .httpClientBuilder(http)
+                .overrideConfiguration(all -> all.retryStrategy(retries).apiCallAttemptTimeout(ATTEMPT_TIMEOUT))
+                // Many servers reject the trailing checksums and the chunked encoding that the SDK sends by default.
+                .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
+                .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
+                .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false).expectContinueEnabled(false));
+        // A self-hosted server seldom has a DNS name for each bucket.
+        endpoint.ifPresent(url -> client.endpointOverride(url).forcePathStyle(true));
+        return client.build();
+    }
+
+    /**
+     * The value of the first of these environment variables that is set. An empty value counts as unset, because a Helm
+     * chart or a systemd unit may leave one.
+     */
+    private Optional<String> variable(String... names) {
+        return Stream.of(names)
+                .map(name -> environment.getOrDefault(name, "").strip())
+                .filter(value -> !value.isEmpty())
+                .findFirst();
+    }
+
+    private static URI endpoint(String text) {
+        String wanted =
+                "AWS_ENDPOINT_URL must be an http:// or https:// URL without a user, such as https://s3.example.com";
+        try {
+            var url = new URI(text);
+            if (!text.matches("https?://.*") || url.getHost() == null || url.getUserInfo() != null) {
+                throw new ConfigException(wanted);
+            }
+            return url;
+        } catch (URISyntaxException e) {
+            throw new ConfigException(wanted + ": " + e.getReason());
+        }
+    }
+
+    private Region region(boolean hasEndpoint) {
+        try {
+            return variable("AWS_REGION", "AWS_DEFAULT_REGION")
+                    .map(Region::of)
+                    .orElseGet(() -> hasEndpoint ? Region.US_EAST_1 : new DefaultAwsRegionProviderChain().getRegion());
+        } catch (SdkClientException e) {
+            throw new ConfigException(
+                    "set AWS_REGION to the region of the bucket, or AWS_ENDPOINT_URL to your S3 server");
+        }
+    }
+
+    private AwsCredentialsProvider credentials(UrlConnectionHttpClient.Builder http, boolean hasEndpoint) {
+        var id = variable("AWS_ACCESS_KEY_ID");
+        var secret = variable("AWS_SECRET_ACCESS_KEY");
+        if (id.isPresent() != secret.isPresent()) {
+            throw new ConfigException("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+        }
+        if (id.isPresent()) {
+            var token = variable("AWS_SESSION_TOKEN");
+            return StaticCredentialsProvider.create(
+                    token.isPresent()
+                            ? AwsSessionCredentials.create(id.get(), secret.get(), token.get())
+                            : AwsBasicCredentials.create(id.get(), secret.get()));
+        }
+        var tokenFile = variable("AWS_WEB_IDENTITY_TOKEN_FILE");
+        if (tokenFile.isPresent()) {
+            return webIdentity(LocalPaths.of(tokenFile.get()), http, region(hasEndpoint));
+        }
+        var others = DefaultCredentialsProvider.builder().build();
+        try {
+            others.resolveCredentials();
+            return others;
+        } catch (SdkClientException e) {
+            others.close();
+            throw new ConfigException(
+                    "there are no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+                            + " Neither ~/.aws/credentials nor the role of this container or instance gave any");
+        }
+    }
+
+    /**
+     * Exchanges a token for temporary credentials, and reads the file again for each renewal. The SDK's default chain
+     * would ignore AWS_CA_BUNDLE, and would hide a rejection by falling back to the role of the machine.
+     */
+    private AwsCredentialsProvider webIdentity(Path tokenFile, UrlConnectionHttpClient.Builder http, Region region) {
+        String role = variable("AWS_ROLE_ARN")
+                .orElseThrow(() -> new ConfigException("set both AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN"));
+        var builder = StsClient.builder()
+                .credentialsProvider(AnonymousCredentialsProvider.create())
+                .region(region)
+                .httpClientBuilder(http);
+        variable("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
+                .map(S3Clients::endpoint)
+                .ifPresent(builder::endpointOverride);
+        var sts = builder.build();
+        var provider = StsAssumeRoleWithWebIdentityCredentialsProvider.builder()
+                .stsClient(sts)
+                .refreshRequest(() -> AssumeRoleWithWebIdentityRequest.builder()
+                        .roleArn(role)
+                        .roleSessionName(variable("AWS_ROLE_SESSION_NAME").orElse("aitta"))
+                        .webIdentityToken(readToken(tokenFile))
+                        .build())
+                .build();
+        try {
+            provider.resolveCredentials();
+            return provider;
+        } catch (SdkException e) {
+            provider.close();
+            sts.close();
+            throw new ConfigException("cannot assume the role '" + role + "': " + e.getMessage()
+                    + "; check AWS_WEB_IDENTITY_TOKEN_FILE, the role's trust policy, and that STS can be reached");
+        }
+    }
+
+    /** Fails with an exception of the SDK, so that a continuous backup retries a failed renewal like any request. */
+    private static String readToken(Path file) {
+        try {
+            return Files.readString(file).strip();
+        } catch (IOException e) {
+            throw SdkClientException.create("cannot read the token: " + e, e);
+        }
+    }
+
+    private static TrustManager[] trusting(String bundle) {
+        try {
+            return new TrustManager[] {new TrustFile(LocalPaths.of(bundle))};
+        } catch (IOException | GeneralSecurityException e) {
+            throw new ConfigException(
+                    "AWS_CA_BUNDLE must be a PEM file of certificates; '" + bundle + "' is not: " + e);
+        }
+    }
+}

@@ -1,0 +1,187 @@
+package io.aitta.tools.transfer;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.core.StreamWriteFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.dataformat.csv.CsvFactory;
+import com.fasterxml.jackson.dataformat.csv.CsvGenerator;
+import com.fasterxml.jackson.dataformat.csv.CsvSchema;
+import io.aitta.common.SizeLimits;
+import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/**
+ * The supported file formats, both in UTF-8. Data that is not valid UTF-8 is base64-encoded, as indicated by an
+ * encoding field.
+ *
+ * <pre>
+ * {"key":"a","value":"1","encoding":"utf-8"}
+ * {"key":"/w==","key_encoding":"base64","value":"","encoding":"utf-8","remaining_millis":60000}
+ * {"key":"h","type":"hash","offset":0,"value":[["name","Ann"],["age","41"]],"encoding":"utf-8"}
+ * </pre>
+ */
+public enum RowFormat {
+    /** One JSON object on each line. */
+    JSONL("}\n") {
+        @Override
+        byte[] header() {
+            return new byte[0];
+        }
+
+        @Override
+        void write(Row row, ByteArrayOutputStream out) throws IOException {
+            try (JsonGenerator json = JSON_FACTORY.createGenerator(out)) {
+                json.writeStartObject();
+                json.writeStringField(KEY, Row.encode(row.key()));
+                if (!row.key().isValidUtf8()) {
+                    json.writeStringField(KEY_ENCODING, Row.BASE64);
+                }
+                if (row.isString()) {
+                    json.writeStringField(VALUE, row.text());
+                } else {
+                    json.writeStringField(TYPE, row.typeName());
+                    json.writeNumberField(OFFSET, row.offset());
+                    json.writeFieldName(VALUE);
+                    json.writeRawValue(row.text());
+                }
+                json.writeStringField(ENCODING, row.encoding());
+                if (row.remainingMillis().isPresent()) {
+                    json.writeNumberField(REMAINING, row.remainingMillis().getAsLong());
+                }
+                json.writeEndObject();
+            }
+            out.write('\n');
+        }
+
+        @Override
+        RowReader read(InputStream in) {
+            return new JsonLinesReader(in);
+        }
+    },
+
+    /** Comma-separated values (RFC 4180). The first line names the columns. Lines end with a newline alone. */
+    CSV("\"\n") {
+        @Override
+        byte[] header() {
+            return (String.join(",", COLUMNS) + "\n").getBytes(StandardCharsets.UTF_8);
+        }
+
+        @Override
+        void write(Row row, ByteArrayOutputStream out) throws IOException {
+            try (CsvGenerator csv = CSV_FACTORY.createGenerator(out)) {
+                csv.setSchema(CSV_SCHEMA);
+                csv.writeStartArray();
+                csv.writeString(Row.encode(row.key()));
+                csv.writeString(Row.encodingOf(row.key()));
+                csv.writeString(row.text());
+                csv.writeString(row.encoding());
+                csv.writeString(
+                        row.remainingMillis().isPresent()
+                                ? Long.toString(row.remainingMillis().getAsLong())
+                                : "");
+                csv.writeString(row.typeName());
+                csv.writeString(Long.toString(row.offset()));
+                csv.writeEndArray();
+            }
+        }
+
+        @Override
+        RowReader read(InputStream in) throws IOException {
+            return new CsvReader(in);
+        }
+    };
+
+    static final String KEY = "key";
+    static final String KEY_ENCODING = "key_encoding";
+    static final String VALUE = "value";
+    static final String ENCODING = "encoding";
+    static final String REMAINING = "remaining_millis";
+    static final String TYPE = "type";
+    static final String OFFSET = "offset";
+    static final List<String> COLUMNS = List.of(KEY, KEY_ENCODING, VALUE, ENCODING, REMAINING, TYPE, OFFSET);
+
+    /**
+     * Raises Jackson's limit on the length of a string, whose default is too low for a value of maximum size in Base64.
+     */
+    private static final StreamReadConstraints LONG_STRINGS = StreamReadConstraints.builder()
+            .maxStringLength(SizeLimits.MAX_REQUEST / 3 * 4)
+            .build();
+
+    public static final ObjectMapper JSON = new ObjectMapper(
+            JsonFactory.builder().streamReadConstraints(LONG_STRINGS).build());
+
+    static final JsonFactory JSON_FACTORY = JsonFactory.builder()
+            .streamReadConstraints(LONG_STRINGS)
+            .configure(StreamWriteFeature.AUTO_CLOSE_TARGET, false)
+            .build();
+    /**
+     * Quotes every field. Otherwise the library would not quote a field that starts with a carriage return, and would
+     * drop that character when reading.
+     */
+    static final CsvFactory CSV_FACTORY = CsvFactory.builder()
+            .streamReadConstraints(LONG_STRINGS)
+            .configure(StreamWriteFeature.AUTO_CLOSE_TARGET, false)
+            .configure(CsvGenerator.Feature.ALWAYS_QUOTE_STRINGS, true)
+            .build();
+
+    static final CsvSchema CSV_SCHEMA = CsvSchema.builder()
+            .addColumns(COLUMNS, CsvSchema.ColumnType.STRING)
+            .build()
+            .withLineSeparator("\n");
+
+    private final String rowEnd;
+
+    RowFormat(String rowEnd) {
+        this.rowEnd = rowEnd;
+    }
+
+    /** The last bytes of each row that {@link #write} writes. A row without them is invalid. */
+    byte[] rowEnd() {
+        return rowEnd.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Returns the file header. */
+    abstract byte[] header();
+
+    /** Appends a row and its line terminator. */
+    abstract void write(Row row, ByteArrayOutputStream out) throws IOException;
+
+    abstract RowReader read(InputStream in) throws IOException;
+
+    /** Returns the format with this name: {@code jsonl} or {@code csv}. */
+    public static Optional<RowFormat> named(String name) {
+        return Arrays.stream(values())
+                .filter(format -> format.word().equalsIgnoreCase(name))
+                .findFirst();
+    }
+
+    /** Returns the format for a file extension: {@code .jsonl}, {@code .ndjson}, {@code .json}, {@code .csv}. */
+    public static Optional<RowFormat> ofFile(String file) {
+        String name = file.toLowerCase(Locale.ROOT);
+        if (name.endsWith(".csv")) {
+            return Optional.of(CSV);
+        }
+        return name.endsWith(".jsonl") || name.endsWith(".ndjson") || name.endsWith(".json")
+                ? Optional.of(JSONL)
+                : Optional.empty();
+    }
+
+    public String word() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** Reads text in UTF-8, and fails at invalid bytes. Without a decoder, Java would silently replace them. */
+    static BufferedReader utf8(InputStream in) {
+        return new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8.newDecoder()));
+    }
+}

@@ -1,0 +1,164 @@
+package io.aitta.tools.transfer;
+
+import com.google.common.base.Suppliers;
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ScanEntry;
+import io.aitta.client.ScanOptions;
+import io.aitta.client.ScanPage;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.types.Element;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import io.aitta.redis.commands.DumpCommands;
+import io.aitta.redis.types.StringParts;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * The rows of a table scan, as the source of an export. While one page is written the next is fetched, and no more than
+ * these two are held in memory. Each row has its own origin, so that the {@link Pump} counts all rows of a collection.
+ *
+ * @param pages fetches the page after a cursor. The scan must continue even if its snapshot is lost; see {@link
+ *     io.aitta.client.AittaTable#scanPage}
+ * @param commands runs a Redis command, and waits for its reply
+ * @param snapshots reads the collections that do not fit into one reply
+ */
+public record TableRows(
+        Function<ByteString, CompletionStage<ScanPage>> pages,
+        Function<List<ByteString>, RedisReply> commands,
+        KeySnapshots snapshots)
+        implements Pump.Source<Object> {
+    /** A reply of PTTL. */
+    private static final long NEVER_EXPIRES = -1;
+
+    /** Whether a scan finds any key. A page can be empty although later pages are not. */
+    public static boolean hasKeys(AittaTable table) {
+        var page = new ScanPage(List.of(), ByteString.EMPTY);
+        do {
+            page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
+                    .await();
+        } while (page.entries().isEmpty() && !page.isLast());
+        return !page.entries().isEmpty();
+    }
+
+    /** @throws AittaException if a page cannot be fetched */
+    @Override
+    public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
+        var cursor = ByteString.copyFrom(from.cursor());
+        var coming = pages.apply(cursor);
+        while (true) {
+            ScanPage page = await(coming, cursor, pump);
+            cursor = page.cursor();
+            if (!page.isLast()) {
+                coming = pages.apply(cursor);
+            }
+            for (ScanEntry entry : page.entries()) {
+                read(entry, pump);
+            }
+            if (page.isLast()) {
+                // No checkpoint: the empty cursor of the last page would mean the beginning.
+                return;
+            }
+            pump.reached(0, cursor);
+        }
+    }
+
+    private ScanPage await(CompletionStage<ScanPage> coming, ByteString cursor, Pump<Object> pump) {
+        for (int tries = 1; ; tries++) {
+            try {
+                return (tries == 1 ? coming : pages.apply(cursor))
+                        .toCompletableFuture()
+                        .get();
+            } catch (ExecutionException failed) {
+                AittaException e = AittaException.of(failed);
+                if (e.retryAfter().isEmpty() || tries == Pump.TRIES) {
+                    throw e;
+                }
+                pump.checkStopped();
+            } catch (InterruptedException e) {
+                throw new AittaException.Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for rows");
+            }
+        }
+    }
+
+    private void read(ScanEntry entry, Pump<Object> pump) throws IOException {
+        Consumer<Row> rows = row -> pump.write(new Object(), row);
+        var rest = entry.value().timeToLive().stream()
+                .mapToLong(Duration::toMillis)
+                .findAny();
+        if (entry.type() == ValueType.VALUE_TYPE_STRING && !entry.isLargeBitmap()) {
+            rows.accept(new Row(entry.key(), entry.value().bytes(), rest));
+            return;
+        }
+        var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
+        if (entry.isLargeBitmap() || !readAtOnce(entry, splitter::add)) {
+            readSnapshot(entry.key(), pump::checkStopped, rows);
+        }
+        splitter.flush();
+    }
+
+    /** Returns false, and passes on nothing, if the collection needs several replies or has another type by now. */
+    private boolean readAtOnce(ScanEntry entry, Consumer<Element> out) {
+        RedisReply part;
+        try {
+            part = commands.apply(dumpPart(entry.key(), entry.type(), ByteString.EMPTY));
+        } catch (AittaException.Rejected e) {
+            if (e.reason() != ErrorReason.WRONG_TYPE) {
+                throw e;
+            }
+            return false;
+        }
+        boolean isWhole = part.getElements(0).getText().isEmpty();
+        if (isWhole) {
+            DumpCommands.elementsOf(part).forEach(out);
+        }
+        return isWhole;
+    }
+
+    private void readSnapshot(ByteString key, Runnable checkStopped, Consumer<Row> rows) throws IOException {
+        // The snapshot has the expiry time by the cluster's clock, so the cluster is asked how much of it remains.
+        Supplier<Long> remaining = Suppliers.memoize(
+                () -> commands.apply(Element.of("PTTL", key).items()).getInteger());
+        snapshots.read(key, checkStopped, (stored, row) -> {
+            long millis = stored.expiresAtMillis() == 0 ? NEVER_EXPIRES : remaining.get();
+            if (millis == NEVER_EXPIRES || millis > 0) {
+                rows.accept(millis > 0 ? row.expiringAfter(millis) : row);
+            }
+        });
+    }
+
+    private static List<ByteString> dumpPart(ByteString key, ValueType type, ByteString cursor) {
+        return Element.of("DUMPPART", key, ValueTypes.name(type), cursor).items();
+    }
+
+    /** Reads a large string in pages. */
+    public static void readParts(
+            Function<List<ByteString>, RedisReply> commands, ByteString key, int length, Consumer<Element> out) {
+        StringParts.read(length, (offset, count) -> commands.apply(
+                                Element.of("GETRANGE", key, offset, offset + count - 1)
+                                        .items())
+                        .getText())
+                .forEach(out);
+    }
+
+    /** Reads a collection in pages. A missing key has no elements. */
+    public static void readElements(
+            Function<List<ByteString>, RedisReply> commands, ByteString key, ValueType type, Consumer<Element> out) {
+        var cursor = ByteString.EMPTY;
+        do {
+            var part = commands.apply(dumpPart(key, type, cursor));
+            cursor = part.getElements(0).getText();
+            DumpCommands.elementsOf(part).forEach(out);
+        } while (!cursor.isEmpty());
+    }
+}

@@ -1,0 +1,130 @@
+package io.aitta.tools.transfer.redis;
+
+import java.io.IOException;
+import java.net.Socket;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.DefaultJedisSocketFactory;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.JedisClientConfig;
+
+/**
+ * Where a Redis server is, and how to log in.
+ *
+ * @param user the user name; null for the default user
+ * @param password null if no password is sent
+ * @param database the number of the database; empty for all databases
+ * @param ca a PEM file with the certificate authority for TLS; null for the system's certificate authorities
+ */
+public record RedisAddress(
+        boolean tls,
+        @Nullable String user,
+        @Nullable String password,
+        String host,
+        int port,
+        Optional<Integer> database,
+        @Nullable Path ca) {
+    private static final Pattern URL = Pattern.compile(
+            "redis(?<tls>s)?://(?:(?:(?<user>[^:]+)?:)?(?<password>.+)?@)?(?<host>[\\w.-]+|\\[[\\w:.]+])"
+                    + "(?::(?<port>\\d{1,5}))?(?:/(?<database>\\d{1,9})?)?");
+    private static final int DEFAULT_PORT = 6379;
+    private static final int TIMEOUT_MILLIS = 30_000;
+
+    public static boolean isUrl(String source) {
+        return source.startsWith("redis://") || source.startsWith("rediss://");
+    }
+
+    /** @throws IllegalArgumentException with a message that does not show the password */
+    public static RedisAddress parse(String url, @Nullable String defaultPassword, @Nullable Path ca) {
+        var parts = URL.matcher(url);
+        if (!parts.matches()) {
+            throw new IllegalArgumentException(
+                    "a Redis URL has the form redis[s]://[user:password@]host[:port][/database]");
+        }
+        return new RedisAddress(
+                parts.group("tls") != null,
+                decoded(parts.group("user")).orElse(null),
+                decoded(parts.group("password")).orElse(defaultPassword),
+                parts.group("host"),
+                decoded(parts.group("port")).map(Integer::valueOf).orElse(DEFAULT_PORT),
+                decoded(parts.group("database")).map(Integer::valueOf),
+                ca);
+    }
+
+    private static Optional<String> decoded(@Nullable String part) {
+        return Optional.ofNullable(part)
+                .map(text -> URLDecoder.decode(text.replace("+", "%2B"), StandardCharsets.UTF_8));
+    }
+
+    /** Returns the address of another node of the same Redis Cluster, with the same credentials. */
+    RedisAddress at(String otherHost, int otherPort) {
+        return new RedisAddress(tls, user, password, otherHost, otherPort, database, ca);
+    }
+
+    boolean includes(int number) {
+        return database.orElse(number) == number;
+    }
+
+    Connection connect() throws IOException {
+        return new Connection(new HostAndPort(host, port), config());
+    }
+
+    /** Connects and logs in, for a caller that reads the replies itself. */
+    public Socket openSocket() throws IOException {
+        var config = config();
+        var socket = new DefaultJedisSocketFactory(new HostAndPort(host, port), config).createSocket();
+        // The constructor logs in, and closes the socket if that fails.
+        new Connection(() -> socket, config);
+        return socket;
+    }
+
+    private JedisClientConfig config() throws IOException {
+        // Without this, Jedis would not check the host name.
+        var parameters = new SSLParameters();
+        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        return DefaultJedisClientConfig.builder()
+                .user(user)
+                .password(password)
+                .timeoutMillis(TIMEOUT_MILLIS)
+                .ssl(tls)
+                .sslParameters(parameters)
+                .sslSocketFactory(ca == null ? null : trustingCa())
+                .build();
+    }
+
+    private SSLSocketFactory trustingCa() throws IOException {
+        try (var in = Files.newInputStream(ca)) {
+            var store = KeyStore.getInstance(KeyStore.getDefaultType());
+            store.load(null);
+            for (var certificate : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
+                store.setCertificateEntry("ca" + store.size(), certificate);
+            }
+            var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            trust.init(store);
+            var context = SSLContext.getInstance("TLS");
+            context.init(null, trust.getTrustManagers(), null);
+            return context.getSocketFactory();
+        } catch (GeneralSecurityException e) {
+            throw new IOException("'" + ca + "' has no valid certificate: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return host + ":" + port + database.map(number -> "/" + number).orElse("");
+    }
+}

@@ -27,7 +27,7 @@ final class ClusterNode extends TestNode {
 
     private final Path logFile;
     private Optional<Path> patch = Optional.empty();
-    private Optional<Path> previousJar = Optional.empty();
+    private Optional<String> previousRelease = Optional.empty();
 
     ClusterNode(String id, String address, Path dataDir, Path logFile) {
         super(id, address, dataDir, logFile);
@@ -55,16 +55,16 @@ final class ClusterNode extends TestNode {
     /** An earlier release rejects the settings that it does not know. */
     @Override
     protected Map<String, String> defaultSettings() {
-        return previousJar.isPresent() ? Map.of() : super.defaultSettings();
+        return previousRelease.isPresent() ? Map.of() : super.defaultSettings();
     }
 
     private boolean runsAnotherRelease() {
-        return patch.isPresent() || previousJar.isPresent();
+        return patch.isPresent() || previousRelease.isPresent();
     }
 
     private List<String> withClassPath(List<String> jvmOptions) {
         var options = new ArrayList<>(jvmOptions);
-        String classPath = previousJar.map(Path::toString).orElseGet(NodeClasses::classPath);
+        String classPath = previousRelease.orElseGet(NodeClasses::classPath);
         options.addAll(List.of("-cp", patch.map(classes -> classes + ":").orElse("") + classPath));
         options.addAll(HugePages.option());
         if (runsAnotherRelease()) {
@@ -84,9 +84,9 @@ final class ClusterNode extends TestNode {
         patch = classes;
     }
 
-    /** @param jar the jar of an earlier release, which the node runs from its next start on; empty for this build */
-    void runPreviousRelease(Optional<Path> jar) {
-        previousJar = jar;
+    /** @param classPath that of an earlier release, which the node runs from its next start on; empty for this build */
+    void runPreviousRelease(Optional<String> classPath) {
+        previousRelease = classPath;
     }
 
     // Overridden only to be visible in this package.

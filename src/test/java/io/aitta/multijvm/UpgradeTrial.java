@@ -7,6 +7,7 @@ import io.aitta.common.Release;
 import io.aitta.multijvm.UpgradeData.Tenant;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.security.Tokens;
+import io.aitta.tools.cli.Aitta;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.cli.text.TextTable;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
+import javax.tools.ToolProvider;
 
 /**
  * The program behind {@code tools/upgrade-trial}, whose help describes the steps. Unlike {@link RollingUpgradeIT}, it
@@ -37,9 +39,9 @@ public final class UpgradeTrial {
     /**
      * A release that nodes and commands can run.
      *
-     * @param jar empty for this build
+     * @param classPath empty for this build
      */
-    private record Build(String name, Optional<Path> jar) {}
+    private record Build(String name, Optional<String> classPath) {}
 
     /** A line of the final table. The numbers of requests are those of the {@link Load} during the step. */
     private record Row(String step, long seconds, long served, int failed, long slowestMillis, String result) {}
@@ -67,12 +69,31 @@ public final class UpgradeTrial {
 
     private UpgradeTrial(Path previousJar, int rate, Path directory) throws IOException {
         String name = previousJar.getFileName().toString().replaceAll("^aitta-|\\.jar$", "");
-        this.previous = new Build(name, Optional.of(previousJar));
+        this.previous = new Build(name, Optional.of(previousJar + ":" + mainClassOfRelease5(directory)));
         this.rate = rate;
         this.directory = directory;
         backup = directory.resolve("backup").toString();
         adminTokenFile = Files.writeString(directory.resolve("admin.token"), adminToken);
         Files.writeString(directory.resolve("tokens"), "root " + Tokens.hashed(adminToken) + " admin\n");
+    }
+
+    /** Nodes are started by the name of this build's main class. Returns a directory in which that name leads to 0.5.0's. */
+    private static Path mainClassOfRelease5(Path directory) throws IOException {
+        Path classes = Files.createDirectories(directory.resolve("main-class"));
+        Path source = Files.writeString(
+                classes.resolve("Aitta.java"),
+                "package " + Aitta.class.getPackageName() + ";"
+                        + """
+                        public class Aitta {
+                            public static void main(String[] words) throws Exception {
+                                Class.forName("io.aitta.cli.Aitta").getMethod("main", String[].class).invoke(null, (Object) words);
+                            }
+                        }
+                        """);
+        int status = ToolProvider.getSystemJavaCompiler()
+                .run(null, null, null, "-proc:none", "-d", classes.toString(), source.toString());
+        assertThat(status).as("the compiler's exit code").isZero();
+        return classes;
     }
 
     /** @param arguments the jar of the previous release, and the most requests per second */
@@ -158,7 +179,7 @@ public final class UpgradeTrial {
 
     private void fillAndBackUp() {
         assertThat(previous.name()).as("the name of the previous release").isNotEqualTo(current.name());
-        cluster.nodes().forEach(node -> node.runPreviousRelease(previous.jar()));
+        cluster.nodes().forEach(node -> node.runPreviousRelease(previous.classPath()));
         cluster.start();
         awaitHealthy();
         clusterVersion = cluster.topology().getClusterVersion();
@@ -185,7 +206,7 @@ public final class UpgradeTrial {
             load.routeRedisClientsTo(cluster.allBut(node));
             cluster.stop(node);
             load.awaitProgress();
-            node.runPreviousRelease(build.jar());
+            node.runPreviousRelease(build.classPath());
             cluster.restart(node);
             awaitHealthy();
             awaitRelease(node, build);
@@ -320,16 +341,17 @@ public final class UpgradeTrial {
     private String aitta(Build build, String... arguments) {
         var words = new ArrayList<>(List.of("--timeout", TIMEOUT.toSeconds() + "s"));
         words.addAll(List.of(arguments));
-        Shell.Result result = build.jar().map(jar -> runProcess(jar, words)).orElseGet(() -> shell().run(
-                        words.toArray(String[]::new)));
+        Shell.Result result = build.classPath()
+                .map(classPath -> runProcess(classPath, words))
+                .orElseGet(() -> shell().run(words.toArray(String[]::new)));
         assertThat(result.status())
                 .as("aitta %s of %s: %s%s", List.of(arguments), build.name(), result.out(), result.err())
                 .isZero();
         return result.out();
     }
 
-    private Shell.Result runProcess(Path jar, List<String> words) {
-        var command = Program.command(jar.toString());
+    private Shell.Result runProcess(String classPath, List<String> words) {
+        var command = Program.command(classPath);
         command.addAll(words);
         try (var program = Program.of(directory, command, environment())) {
             var result = program.feed("").result(TIMEOUT);

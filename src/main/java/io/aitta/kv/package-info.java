@@ -9,13 +9,12 @@
  * <ul>
  *   <li>{@code rows}: the layout of a partition in sorted rows.
  *   <li>{@code space}: {@code KeySpace}, and the limits of an operation.
- *   <li>{@code types} and {@code stream}: the data types.
- *   <li>{@code rdb}: Redis's serialization format.
- *   <li>{@code codec}: values and changes of any type, for watches, export and import.
- *   <li>{@code redis}: the Redis commands on keys, which {@code DataCommands} collects.
+ *   <li>{@code types}: strings, hashes, and the rows of any collection.
  * </ul>
  *
- * <p>A request with keys of several partitions runs in the package {@code coordinator} instead of an evaluator. That package
+ * <p>Redis commands are operations too, but this package knows none of them. An evaluator is handed a {@link io.aitta.kv.CommandTable}.
+ *
+ * <p>A request with keys of several partitions runs in the subpackage {@code coordinator} instead of an evaluator. That package
  * fills its entries with the same {@code EntryBuilder} and {@code RequestCursor}. {@code PartitionLocks} is the partition's side.
  *
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
@@ -24,12 +23,10 @@
  * further expiry times. Fields of hashes expire the same way: a key has one entry in the index, at the earliest of its
  * times ({@code Expiry}).
  *
- * <p>Each collection type ({@code HashValue}, {@code ListValue}, {@code SetValue}, {@code SortedSetValue},
- * {@code StreamValue}) is an encoding over {@code Elements}, which turns a command's writes into one generic change. So
+ * <p>Each collection type ({@code HashValue}, and those in the package
+ * {@code redis}) is an encoding over {@code Elements}, which turns a command's writes into one generic change. So
  * replication, snapshots and splits know no types. Queues leave tombstones, which iterators would step over: the header
  * says where the live rows are ({@code Extents}), and a key that is created again gets a new prefix for its rows.
- * A large sorted set also counts the members of its ranges, so that ranks take logarithmic time ({@code RankTree}).
- * A list that was edited in the middle keeps the runs of its positions for the same purpose ({@code ListRuns}).
  *
  * <p>A small hash, set, sorted set or list has its rows inside its header ({@code PackedRows}), until it outgrows 1
  * KiB. {@code Elements} hides that from the types. Replicas still apply without reading, so each logged change of a
@@ -40,7 +37,7 @@
  * get that value, and {@code RowLayout} splits it into chunks. Reads and scans reassemble the string at the replica,
  * from one snapshot. Only backups see the chunks.
  *
- * <p><b>Copying collections.</b> Export, import, {@code DUMP} and {@code RESTORE} ({@code kv.rdb}) all move a
+ * <p><b>Copying collections.</b> Export, import, {@code DUMP} and {@code RESTORE} ({@code redis.rdb}) all move a
  * collection as {@code Element}s, which {@code ElementCodec} reads from stored rows and loads through the class of the
  * type. Only an administrator's load writes stored rows: see {@code PartitionLoad}.
  *

@@ -9,6 +9,9 @@ import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.graph.GraphBuilder;
+import com.google.common.graph.Graphs;
+import com.google.common.graph.MutableGraph;
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaCall;
@@ -26,6 +29,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -37,61 +41,45 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 @Tag("simulation")
 class LayersTest {
-    /** Each top-level package, and those that it may use besides {@code common}. */
+    /** Packages that may use less than the diagram allows, and what they may use besides {@code common} and themselves. */
     private static final Map<String, String> MAY_USE = Map.ofEntries(
-            Map.entry("common", ""),
-            Map.entry("lua", ""),
-            Map.entry("raft", ""),
-            Map.entry("internals", ""),
-            Map.entry("kv", "lua"),
-            Map.entry("coordinator", "kv"),
-            Map.entry("topology", "raft"),
-            Map.entry("config", "topology"),
-            Map.entry("metrics", "config"),
-            Map.entry("security", "config"),
-            Map.entry("health", "topology internals"),
-            Map.entry("storage", "raft kv config metrics internals"),
-            Map.entry("partition", "raft kv coordinator topology config metrics security health storage internals"),
-            Map.entry("search", "raft kv config metrics storage partition"),
-            Map.entry("orchestrator", "raft kv topology config health partition"),
-            Map.entry(
-                    "api",
-                    "raft kv topology config metrics security health storage partition search orchestrator internals"),
-            Map.entry(
-                    "node",
-                    "lua raft kv topology config metrics security health storage partition search orchestrator api internals"),
-            Map.entry("client", ""),
-            Map.entry("transfer", "kv config client"),
-            Map.entry("backup", "raft kv config client transfer"),
-            Map.entry("s3", "config backup"),
-            Map.entry("bench", "client transfer"),
-            Map.entry("inspect", "raft kv config storage"),
-            Map.entry("cli", "kv config security node client transfer backup s3 bench inspect"),
-            Map.entry("testkit", "config node client"));
+            Map.entry("platform.internals", ""),
+            Map.entry("platform.config", "topology"),
+            Map.entry("platform.metrics", "platform.config"),
+            Map.entry("platform.security", "platform.config"),
+            Map.entry("platform.health", "topology platform.internals"),
+            Map.entry("orchestrator", "raft kv topology platform.config platform.health partition"),
+            Map.entry("redis.lua", ""),
+            Map.entry("testkit", "platform.config node client"),
+            Map.entry("tools.transfer", "kv redis platform.config client"),
+            Map.entry("tools.backup", "raft kv redis platform.config client tools.transfer"),
+            Map.entry("tools.s3", "platform.config tools.backup"),
+            Map.entry("tools.bench", "client tools.transfer"),
+            Map.entry("tools.inspect", "raft kv redis platform.config storage"),
+            Map.entry("tools.cli", "kv redis platform.config platform.security node client tools"));
 
+    private static final Pattern ARROW = Pattern.compile("(?m)^ +(\\w+)(?:\\[.*])? --> (\\w+)");
     private static final Pattern DECLARATION =
             Pattern.compile("\\b(?:class|interface|record|enum|message|service|rpc) ([A-Z]\\w*)");
     private static final Pattern MENTION = Pattern.compile("(?:`|\\{@(?:code|link) )(?:[a-z]+\\.)*([A-Z][a-z]\\w*)");
 
     /** What all ports share, and the gRPC port. */
-    private static final String[] API = {
-        "io.aitta.api",
-        "io.aitta.api.grpc",
-        "io.aitta.api.keys",
-        "io.aitta.redis.pubsub",
-        "io.aitta.api.scan",
-        "io.aitta.redis.scripts",
-        "io.aitta.api.watch"
-    };
+    private static final String[] API = inAitta("api", "api.grpc", "api.keys", "api.scan", "api.watch");
 
-    private static final String[] PURE = {
-        "io.aitta.common",
-        "io.aitta.raft..",
-        "io.aitta.kv..",
-        "io.aitta.kv.coordinator",
-        "io.aitta.topology..",
-        "io.aitta.redis.search.indexer"
-    };
+    /** The part of Redis that runs in an evaluator, and that the tools use too. */
+    private static final String[] PURE_REDIS = inAitta(
+            "redis",
+            "redis.types..",
+            "redis.json",
+            "redis.rdb",
+            "redis.codec",
+            "redis.commands..",
+            "redis.search.schema");
+
+    private static final String[] PURE = Stream.of(
+                    inAitta("common", "raft..", "kv..", "topology..", "redis.search.indexer"), PURE_REDIS)
+            .flatMap(Stream::of)
+            .toArray(String[]::new);
 
     private static JavaClasses aitta;
 
@@ -230,13 +218,7 @@ class LayersTest {
     void raftDoesNotUseProtobuf() {
         noClasses()
                 .that()
-                .resideInAnyPackage(PURE)
-                .and()
-                .resideOutsideOfPackages(
-                        "io.aitta.kv..",
-                        "io.aitta.kv.coordinator",
-                        "io.aitta.topology..",
-                        "io.aitta.redis.search.indexer")
+                .resideInAnyPackage(inAitta("common", "raft.."))
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")
@@ -361,7 +343,7 @@ class LayersTest {
                 .layer("keys")
                 .definedBy("io.aitta.api.keys..")
                 .layer("shared")
-                .definedBy("io.aitta.api", "io.aitta.redis.pubsub..", "io.aitta.redis.scripts..")
+                .definedBy("io.aitta.api")
                 .whereLayer("port")
                 .mayNotBeAccessedByAnyLayer()
                 .whereLayer("scan")
@@ -449,19 +431,85 @@ class LayersTest {
                 .check(aitta);
     }
 
-    /** Fails for a new top-level package too, until it has its place in {@link #MAY_USE}. */
     @Test
-    void everyTopLevelPackageUsesOnlyThoseBelowIt() {
-        var layers = layeredArchitecture()
-                .consideringOnlyDependenciesInLayers()
-                .ensureAllClassesAreContainedInArchitectureIgnoring(not(resideInAPackage("io.aitta..")));
-        for (String name : MAY_USE.keySet()) {
-            layers = layers.layer(name).definedBy("io.aitta." + name + "..");
+    void theDiagramOfTheArchitectureShowsHowTheTopLevelPackagesDependOnEachOther() throws IOException {
+        MutableGraph<String> diagram = GraphBuilder.directed().build();
+        ARROW.matcher(Files.readString(Path.of("ARCHITECTURE.md")))
+                .results()
+                .forEach(arrow -> diagram.putEdge(arrow.group(1), arrow.group(2)));
+        MutableGraph<String> code =
+                GraphBuilder.directed().allowsSelfLoops(true).build();
+        for (var type : aitta.that(resideInAPackage("io.aitta.."))) {
+            code.addNode(topLevelOf(type));
+            for (var dependency : type.getDirectDependenciesFromSelf()) {
+                var target = dependency.getTargetClass().getBaseComponentType();
+                if (target.getName().startsWith("io.aitta.")
+                        && !target.getName().startsWith("io.aitta.proto.")) {
+                    code.putEdge(topLevelOf(type), topLevelOf(target));
+                }
+            }
         }
-        for (var layer : MAY_USE.entrySet()) {
-            layers = layers.whereLayer(layer.getKey()).mayOnlyAccessLayers(("common " + layer.getValue()).split(" "));
+
+        assertThat(Graphs.hasCycle(diagram)).as("the diagram has a cycle").isFalse();
+        assertThat(diagram.nodes()).containsExactlyInAnyOrderElementsOf(code.nodes());
+        for (String name : code.nodes()) {
+            assertThat(code.successors(name))
+                    .as("the packages that %s uses", name)
+                    .containsAll(diagram.successors(name).isEmpty() ? Set.of(name) : diagram.successors(name))
+                    .isSubsetOf(Graphs.reachableNodes(diagram, name));
         }
-        layers.check(aitta);
+    }
+
+    private static String topLevelOf(JavaClass type) {
+        return type.getPackageName().split("\\.")[2];
+    }
+
+    /**
+     * The store still has traces of Redis that are data, not dependencies, and that could not be removed cheaply:
+     *
+     * <ul>
+     *   <li>The records of operations and the gRPC API have fields for commands and replies, which are on disk and on the wire.
+     *   <li>Settings, table options and the reports of {@code aitta check} name Redis's options and search indexes.
+     *   <li>{@code api.redis} has two messages whose class names are on the wire.
+     * </ul>
+     */
+    @Test
+    void nothingBelowTheNodeDependsOnRedis() {
+        onlyUsedBy("redis..", "node", "tools..");
+        onlyUsedBy("api.redis", "redis.port");
+    }
+
+    @Test
+    void thePurePartOfRedisAndTheToolsDoNotUseTheRestOfRedis() {
+        noClasses()
+                .that(resideInAnyPackage(PURE_REDIS).or(resideInAPackage("io.aitta.tools..")))
+                .should()
+                .dependOnClassesThat(resideInAPackage("io.aitta.redis..")
+                        .and(not(resideInAnyPackage(PURE_REDIS)))
+                        .and(not(resideInAPackage("io.aitta.redis.lua"))))
+                .check(aitta);
+        noClasses()
+                .that()
+                .resideInAnyPackage(PURE_REDIS)
+                .should()
+                .dependOnClassesThat(inAittaButOutside("kv redis"))
+                .check(aitta);
+    }
+
+    @Test
+    void somePackagesUseLessThanTheDiagramAllows() {
+        MAY_USE.forEach((name, others) -> noClasses()
+                .that()
+                .resideInAPackage("io.aitta." + name + "..")
+                .should()
+                .dependOnClassesThat(inAittaButOutside(name + " " + others))
+                .check(aitta));
+    }
+
+    /** @param packages separated by spaces; {@code common} and the generated code are added */
+    private static DescribedPredicate<JavaClass> inAittaButOutside(String packages) {
+        var allowed = Stream.of(("common proto " + packages).split(" ")).map(name -> name + "..");
+        return resideInAPackage("io.aitta..").and(not(resideInAnyPackage(inAitta(allowed.toArray(String[]::new)))));
     }
 
     @Test
@@ -486,11 +534,6 @@ class LayersTest {
                 .check(aitta);
     }
 
-    @Test
-    void theTopLevelPackagesFormNoCycle() {
-        slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(aitta);
-    }
-
     /** The client's transport uses the client's public addresses and errors: see {@link #onlyTheClientUsesItsTransport}. */
     @Test
     void noPackagesFormACycle() {
@@ -503,18 +546,17 @@ class LayersTest {
 
     @Test
     void theInternalsOfALayerAreUsedOnlyWhereTheyAreAllowed() {
-        onlyUsedBy("api.redis..", "node");
+        onlyUsedBy("redis.port..", "node");
         onlyUsedBy("api.http..", "node");
         onlyUsedBy("api.admin..", "node");
-        onlyUsedBy("orchestrator..", "node", "api.admin..");
-        onlyUsedBy("storage.journal..", "node", "partition..", "inspect..");
-        onlyUsedBy("storage.rocksdb..", "node", "partition..", "inspect..", "api..", "storage..", "search..");
-        onlyUsedBy("metrics..", "node", "partition..", "api..", "storage.journal..");
-        doesNotUse("api", "api.pubsub..", "api.scripts..");
-        doesNotUse("api.redis.resp", "api.redis", "api.redis.(cluster|commands|push|server|socket)");
-        doesNotUse("api.redis.socket", "api.redis", "api.redis.(cluster|commands|push|resp|server)");
-        doesNotUse("backup", "backup.restore..");
-        doesNotUse("transfer", "transfer.redis..");
+        onlyUsedBy("orchestrator..", "node", "api.admin..", "redis.search.service");
+        onlyUsedBy("storage.journal..", "node", "partition..", "tools.inspect..");
+        onlyUsedBy("storage.rocksdb..", "node", "partition..", "tools.inspect..", "api..", "storage..", "redis..");
+        onlyUsedBy("platform.metrics..", "node", "partition..", "api..", "redis..", "storage.journal..");
+        doesNotUse("redis.port.resp", "redis.port", "redis.port.(cluster|commands|push|server|socket)");
+        doesNotUse("redis.port.socket", "redis.port", "redis.port.(cluster|commands|push|resp|server)");
+        doesNotUse("tools.backup", "tools.backup.restore..");
+        doesNotUse("tools.transfer", "tools.transfer.redis..");
         doesNotUse("api.http..", "partition..", "storage..");
     }
 

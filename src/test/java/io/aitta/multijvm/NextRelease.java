@@ -31,7 +31,7 @@ final class NextRelease {
             new Edit("common/Release", '"' + Release.CURRENT.name() + "\", ", '"' + NAME + "\", "),
             new Edit("common/Feature", "public enum Feature {", "$0 NEXT(" + VERSION + "),"),
             new Edit(
-                    "kv/DataCommands",
+                    "redis/DataCommands",
                     "ScriptCall.register(REGISTRY);",
                     """
                     $0

@@ -1,6 +1,6 @@
 /**
- * The Redis commands on keys, each a function over {@link io.aitta.kv.space.KeySpace}. {@code DataCommands}, in the
- * package {@code kv}, collects them. They know nothing about connections or partitions.
+ * The Redis commands on keys, each a function over {@link io.aitta.kv.space.KeySpace}. {@code DataCommands}
+ * collects them. They know nothing about connections or partitions.
  *
  * <p>This package has what all commands share ({@code Arguments}, {@code Invocation}, {@code Replies}), and the
  * commands on keys of any type. The other commands are in the subpackages:

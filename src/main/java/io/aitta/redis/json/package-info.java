@@ -1,6 +1,6 @@
 /**
  * The JSON type. Start with {@link io.aitta.redis.json.JsonDocument}, which reads and writes the document at a key. Its
- * commands are in {@code kv.redis.json}.
+ * commands are in {@code redis.commands.json}.
  *
  * <p>A document is stored as <em>canonical text</em>: without white space or repeated names, and with one spelling for
  * each string and number. {@code JsonInput} turns a client's text into that form, so stored text needs no validation.

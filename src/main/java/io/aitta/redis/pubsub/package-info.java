@@ -3,6 +3,6 @@
  * {@link io.aitta.redis.pubsub.PubSub}, which wires the parts: {@code Broadcaster} sends to every node,
  * {@code CommittedMessages} delivers the messages of scripts and transactions after their commit, and
  * {@code SubscriberCounts} knows how many subscribers each node has. The subscriptions themselves are in
- * {@code api.redis.push}.
+ * {@code redis.port.push}.
  */
 package io.aitta.redis.pubsub;

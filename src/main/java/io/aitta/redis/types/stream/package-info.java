@@ -1,2 +1,2 @@
-/** Streams and their consumer groups, as rows of a collection. {@code kv.redis.streams} has their commands. */
+/** Streams and their consumer groups, as rows of a collection. {@code redis.commands.streams} has their commands. */
 package io.aitta.redis.types.stream;

@@ -6,10 +6,13 @@ import com.google.common.util.concurrent.RateLimiter;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.node.Lifecycle.End;
+import io.aitta.orchestrator.ClusterFile;
+import io.aitta.orchestrator.TopologyView;
 import io.aitta.platform.config.DataDirectory;
 import io.aitta.platform.config.DurableFile;
 import io.aitta.platform.health.Fault;
 import io.aitta.storage.files.LiveFiles;
+import io.aitta.topology.Topology;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -85,6 +88,9 @@ final class LostFileRecovery implements AutoCloseable {
 
     private volatile String noticeText = "";
 
+    /** Empty until {@link #start}. */
+    private volatile Optional<TopologyView> view = Optional.empty();
+
     private final RateLimiter onceAMinute = RateLimiter.create(1.0 / 60);
     private final CountDownLatch closing = new CountDownLatch(1);
 
@@ -119,6 +125,7 @@ final class LostFileRecovery implements AutoCloseable {
 
     /** Checks the files now, and from then on with a dedicated thread, which may hang with the disk. */
     void start(ClusterLink link) {
+        view = Optional.of(link.view());
         check(link);
         var thread = new Thread(
                 () -> {
@@ -227,6 +234,19 @@ final class LostFileRecovery implements AutoCloseable {
             if (!lost.isEmpty()) {
                 mark();
             }
+            view.map(TopologyView::onDisk).ifPresent(this::cacheIfLost);
+        }
+    }
+
+    /** The loss of the cached topology harms no running node, but a rebuild and {@code aitta backup salvage} need it. */
+    private void cacheIfLost(Topology topology) {
+        var file = new ClusterFile(dataDir);
+        try {
+            if (!topology.nodes().isEmpty() && file.cachedTopology().isEmpty()) {
+                file.cacheTopology(topology);
+            }
+        } catch (UncheckedIOException e) {
+            LOG.error("The lost topology cannot be stored again: {}", e.getMessage());
         }
     }
 

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -61,6 +62,23 @@ class LostFilesTest {
             assertThatThrownBy(node::close).hasMessageContainingAll(LOSS, "aitta backup salvage");
         }
         assertThatThrownBy(builder("n1")::start).hasMessageContainingAll(LOSS, "aitta backup salvage");
+        succeeds(node, "backup salvage " + node.dataDir() + " " + dir.resolve("backup"));
+        assertRestoresAllWrites(dir.resolve("backup"));
+    }
+
+    /** A job that deletes old files finds these first, because they hardly ever change. */
+    @Test
+    void aStoreCanBeSalvagedAfterTheLossOfAllMetadata() throws IOException {
+        var node = builder("n1").start().awaitReady(TIMEOUT);
+        try {
+            write(node);
+            succeeds(node, "wait-healthy --timeout 90s");
+            for (String name : List.of("node.json", "cluster.bin", "cluster-version", "topology.bin", "lock")) {
+                Files.delete(node.dataDir().resolve(name));
+            }
+        } finally {
+            assertThatThrownBy(node::close).hasMessageContainingAll(LOSS, "aitta backup salvage");
+        }
         succeeds(node, "backup salvage " + node.dataDir() + " " + dir.resolve("backup"));
         assertRestoresAllWrites(dir.resolve("backup"));
     }

@@ -83,7 +83,7 @@ public final class Fragment {
 
     /** The partition that owns the {@link #slots}, or else the table's coordinator. */
     final PartitionId partition;
-    /** See {@link io.aitta.api.KeySlots#of}. */
+    /** See {@link io.aitta.kv.KeySlots#of}. */
     final SlotRange slots;
 
     final RedisRequest request;

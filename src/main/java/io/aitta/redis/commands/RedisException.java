@@ -63,11 +63,6 @@ public final class RedisException extends RuntimeException {
         return limit(tooLarge(what, limit).withoutCode() + "; the limit is " + setting);
     }
 
-    /** The error for a write that would create the empty key, which in ranges of keys stands for "no limit". */
-    public static RedisException emptyKey() {
-        return limit("a key has at least one byte");
-    }
-
     /**
      * The error for a limit that Redis does not have. An application written for Redis does not expect such an error,
      * and would not notice a partial result. So the error aborts the whole transaction or script, which then has no

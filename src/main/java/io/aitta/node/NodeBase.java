@@ -63,7 +63,7 @@ record NodeBase(
             var settings = live.current();
             var replica = ReplicaSettings.read(live);
             return new Sections(
-                    OrchestratorSettings.from(settings.config()),
+                    OrchestratorSettings.read(live),
                     replica,
                     DataPlaneOptions.read(live, replica),
                     HealthSettings.read(settings),

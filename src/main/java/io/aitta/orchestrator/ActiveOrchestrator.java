@@ -156,6 +156,7 @@ final class ActiveOrchestrator extends Phase {
     @Override
     Behavior<OrchestratorMessage> onTick() {
         long now = System.nanoTime();
+        reconciler.checkSettings();
         overdue = loads.tick(topology, shared.health.up(), now);
         if (work instanceof Work.Admin admin && !hasResponded && admin.waiting().isLate(now)) {
             hasResponded = true;

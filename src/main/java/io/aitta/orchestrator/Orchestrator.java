@@ -89,7 +89,7 @@ public final class Orchestrator {
         Behavior<OrchestratorMessage> supervised = Behaviors.supervise(create(
                         settings,
                         node,
-                        () -> new Reconciler(settings.reconciler())::decide,
+                        () -> newDecider(settings),
                         topology -> TopologyGossip.publish(system, topology)))
                 .onFailure(SupervisorStrategy.restartWithBackoff(
                         settings.retryAfter(), settings.retryAfter().multipliedBy(50), 0.2));
@@ -110,6 +110,14 @@ public final class Orchestrator {
                 .scheduleWithFixedDelay(
                         TopologyPoller.INTERVAL, TopologyPoller.INTERVAL, poller::poll, system.executionContext());
         return new OrchestratorClient(system, orchestrator, reporter, node.view(), meta);
+    }
+
+    private static ReconcilerLoop.Decider newDecider(OrchestratorSettings settings) {
+        var reconciler = new Reconciler(settings.reconciler());
+        return (topology, up, unhealthy, usage, reports, nowNanos, wallMillis) -> {
+            reconciler.setRepairAfter(settings.repairAfterNanos().getAsLong());
+            return reconciler.decide(topology, up, unhealthy, usage, reports, nowNanos, wallMillis);
+        };
     }
 
     /**

@@ -3,12 +3,14 @@ package io.aitta.orchestrator;
 import com.typesafe.config.Config;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.ConfigSection;
+import io.aitta.platform.config.LiveSettings;
 import io.aitta.topology.reconciler.LoadSupervisor;
 import io.aitta.topology.reconciler.Reconciler;
 import io.aitta.topology.reconciler.SplitPolicy;
 import io.aitta.topology.rules.TopologyState;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.LongSupplier;
 
 /**
  * The settings of this package, checked once. reference.conf explains each key.
@@ -16,6 +18,7 @@ import java.util.List;
  * @param seeds the cluster addresses of the seed nodes. If there are none, no new cluster is bootstrapped
  * @param settle how long to wait for further nodes after the first one that remembers a cluster
  * @param duplicateGrace how long to wait for an older process with the same node id to exit
+ * @param repairAfterNanos the live value of {@code repair-after}; {@code reconciler} has the one with which the node started
  * @param reconciler how replicas are moved
  */
 public record OrchestratorSettings(
@@ -31,6 +34,7 @@ public record OrchestratorSettings(
         Duration reportWindow,
         Duration writeTimeout,
         Duration retryAfter,
+        LongSupplier repairAfterNanos,
         LoadSupervisor.Timeouts loads,
         Reconciler.Settings reconciler) {
     /** How often a node repeats its registration until the orchestrator responds. */
@@ -57,7 +61,17 @@ public record OrchestratorSettings(
     private static final Duration SLOW_DOWN_AFTER = Duration.ofSeconds(10);
 
     /** @throws ConfigException with the name of the key, if one is missing or out of range */
+    public static OrchestratorSettings read(LiveSettings live) {
+        return from(live.current().config(), live.follow(settings -> repairAfterOf(settings.config()))::get);
+    }
+
+    /** Like {@link #read}, for settings that never change. */
     public static OrchestratorSettings from(Config config) {
+        long repairAfterNanos = repairAfterOf(config);
+        return from(config, () -> repairAfterNanos);
+    }
+
+    private static OrchestratorSettings from(Config config, LongSupplier repairAfterNanos) {
         var meta = ConfigSection.of(config, "aitta.meta");
         var table = ConfigSection.of(config, "aitta.table");
         var orchestrator = ConfigSection.of(config, "aitta.orchestrator");
@@ -76,6 +90,7 @@ public record OrchestratorSettings(
                 orchestrator.duration("report-window", Duration.ZERO, Duration.ofMinutes(1)),
                 META_TIMEOUT,
                 META_RETRY_DELAY,
+                repairAfterNanos,
                 LoadSupervisor.Timeouts.withMergeTimeout(orchestrator
                         .duration("merge-timeout", Duration.ofSeconds(5), Duration.ofMinutes(10))
                         .toNanos()),
@@ -83,12 +98,16 @@ public record OrchestratorSettings(
                         orchestrator.integer("max-concurrent-moves", 1, 1_000),
                         orchestrator.integer("max-moves-per-node", 1, 1_000),
                         MAX_CONCURRENT_TRANSFERS,
-                        waitNanos(orchestrator, "repair-after"),
+                        repairAfterNanos.getAsLong(),
                         waitNanos(orchestrator, "return-primary-after"),
                         waitNanos(orchestrator, "target-timeout"),
                         SLOW_DOWN_AFTER.toNanos(),
                         orchestrator.flag("auto-balance"),
                         splits(config)));
+    }
+
+    private static long repairAfterOf(Config config) {
+        return waitNanos(ConfigSection.of(config, "aitta.orchestrator"), "repair-after");
     }
 
     private static long waitNanos(ConfigSection section, String key) {

@@ -121,6 +121,7 @@ final class ReconcilerLoop {
      */
     private boolean isBeginningMoves;
 
+    private long repairAfterNanos;
     private long begunNanos;
     private long notBeforeNanos = System.nanoTime();
 
@@ -130,6 +131,7 @@ final class ReconcilerLoop {
         context = shared.context;
         this.topology = topology;
         this.writer = writer;
+        repairAfterNanos = shared.settings.repairAfterNanos().getAsLong();
         decider = shared.newDecider.get();
         executor = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
         schedule();
@@ -144,6 +146,15 @@ final class ReconcilerLoop {
     void topologyChanged(Topology now) {
         topology = now;
         onNews();
+    }
+
+    /** Decides again if {@code repair-after} has changed: a node that is down may be due for repair now. */
+    void checkSettings() {
+        long current = shared.settings.repairAfterNanos().getAsLong();
+        if (current != repairAfterNanos) {
+            repairAfterNanos = current;
+            onNews();
+        }
     }
 
     void onNews() {

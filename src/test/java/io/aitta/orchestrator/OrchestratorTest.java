@@ -56,6 +56,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -883,6 +884,21 @@ class OrchestratorTest {
     }
 
     @Test
+    void aChangeOfRepairAfterCausesADecision() {
+        var seen = new AtomicLong();
+        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
+            seen.set(repairAfterNanos);
+            return new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), Long.MAX_VALUE);
+        };
+        bootstrapped();
+        // The bootstrap itself causes a few decisions.
+        for (int change = 0; change < 5; change++) {
+            repairAfterNanos = 100 + change;
+            registrar.awaitAssert(Duration.ofSeconds(20), () -> assertThat(seen).hasValue(repairAfterNanos));
+        }
+    }
+
+    @Test
     void metaGrowsFromOneToThreeReplicasOnceThreeNodesHaveJoined() {
         reconciling = new Reconciler(
                 new Reconciler.Settings(8, 2, 4, 1L << 50, 1, 1L << 50, 1L << 50, true, SplitSettings.MANUAL))::decide;
@@ -939,6 +955,8 @@ class OrchestratorTest {
 
     private volatile Topology last = Topology.EMPTY;
 
+    private volatile long repairAfterNanos = 1;
+
     private ActorRef<OrchestratorMessage> start() {
         var settings = new OrchestratorSettings(
                 List.of(),
@@ -953,6 +971,7 @@ class OrchestratorTest {
                 Duration.ofMillis(50),
                 Duration.ofSeconds(3),
                 Duration.ofMillis(50),
+                () -> repairAfterNanos,
                 LoadSupervisor.Timeouts.withMergeTimeout(Duration.ofSeconds(45).toNanos()),
                 new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true, SplitSettings.MANUAL));
         // The other parts are for the registrar.

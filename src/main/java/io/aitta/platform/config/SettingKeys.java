@@ -24,6 +24,7 @@ public final class SettingKeys {
     private static final List<String> LIVE = List.of(
             "aitta.health.slow-fsync",
             "aitta.limits.execution-time",
+            "aitta.orchestrator.repair-after",
             "aitta.replica.load-bandwidth",
             "aitta.replica.snapshot-bandwidth",
             "aitta.replication.keep-age",

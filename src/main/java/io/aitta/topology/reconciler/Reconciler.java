@@ -112,6 +112,8 @@ public final class Reconciler {
     /** Commands for the topology wait until this time ({@link EpochPacing}). Commands for primaries never wait. */
     private long writeAtNanos = Long.MIN_VALUE;
 
+    private long repairAfterNanos;
+
     public Reconciler(Settings settings) {
         this(settings, Planner::plan);
     }
@@ -123,6 +125,12 @@ public final class Reconciler {
         this.driver = new MoveDriver(settings);
         this.policy = new SplitPolicy(settings.splits());
         this.transfers = new PrimaryTransfers(settings);
+        this.repairAfterNanos = settings.repairAfterNanos();
+    }
+
+    /** Replaces {@link Settings#repairAfterNanos} from the next decision on, also for nodes that are already down. */
+    public void setRepairAfter(long nanos) {
+        repairAfterNanos = nanos;
     }
 
     /**
@@ -144,7 +152,7 @@ public final class Reconciler {
             Map<PartitionId, PartitionReport> reports,
             long nowNanos,
             long wallMillis) {
-        returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos()));
+        returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, repairAfterNanos));
         var now = new ReconcileContext(topology, times, usage.disks(), usage.indexes(), reports, commands, nowNanos);
         backlog.refresh(now);
         driver.decide(now);
@@ -362,7 +370,7 @@ public final class Reconciler {
     }
 
     private long wakeAt(Topology topology, boolean isWatching, long now) {
-        long at = Math.min(times.nextLossAt(settings.repairAfterNanos()), transfers.nextAt());
+        long at = Math.min(times.nextLossAt(repairAfterNanos), transfers.nextAt());
         if (policy.isWatching(topology)) {
             at = Math.min(at, now + settings.splits().intervalNanos());
         }

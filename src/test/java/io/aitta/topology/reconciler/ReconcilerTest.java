@@ -130,6 +130,24 @@ class ReconcilerTest {
     }
 
     @Test
+    void aChangeOfRepairAfterAppliesToANodeThatIsAlreadyDown() {
+        var lost = new ArrayList<Set<NodeId>>();
+        reconciler = new Reconciler(SETTINGS, (topology, conditions) -> {
+            lost.add(conditions.lost());
+            return plan;
+        });
+        kill("n3");
+        decide();
+        reconciler.setRepairAfter(3_600 * S);
+        now += 1_000 * S;
+        decide();
+        assertThat(lost).allMatch(Set::isEmpty);
+        reconciler.setRepairAfter(900 * S);
+        decide();
+        assertThat(lost).last().isEqualTo(Set.of(node("n3")));
+    }
+
+    @Test
     void aGroupWithoutAMajorityGetsNoNewMovesAndBlocksNoOtherMoves() {
         begin(List.of(
                 replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),

@@ -115,6 +115,7 @@ final class ConfigCommand extends CommandGroup {
                 "  replica.load-bandwidth      of restores, imports and merges; 0: no limit",
                 "  replication.retention-size  of the binlogs, such as 20GiB or 10%%",
                 "  replication.keep-age        of the binlogs, such as 30d",
+                "  orchestrator.repair-after   how long a node may be down, such as 1h",
                 "  health.slow-fsync           from which a disk loses its primaries",
                 "  slow-log.threshold          such as 10ms, or off",
                 "  slow-log.entries            up to 100000",

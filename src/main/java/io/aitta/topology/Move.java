@@ -24,7 +24,7 @@ public final class Move extends RecordView<MoveRecord> {
     /** How a move ended. The constants have the names of the final phases in {@link MigrationPhase}. */
     public enum Outcome {
         DONE,
-        /** The move was cancelled by an admin command. */
+        /** The move was cancelled by an admin command, or was a repair whose node has returned. */
         CANCELLED,
         /** The move was cancelled because it could not be finished. */
         FAILED

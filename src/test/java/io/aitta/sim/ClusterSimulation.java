@@ -64,7 +64,8 @@ final class ClusterSimulation extends World<SplittableRandom> {
     final ClusterChecks checks = new ClusterChecks(this);
     final RaftConfig config;
     final Reconciler.Settings settings;
-    final long maxSnapshotNanos;
+    /** A scripted scenario may change it. */
+    long maxSnapshotNanos;
     /** Whether a checkpoint removes all entries that no reachable peer needs. */
     final boolean trimsLogs;
 

@@ -24,7 +24,8 @@ import java.util.Set;
 
 /**
  * Advances the moves in progress, by the rules of {@link MoveSteps}. It throttles writes if a learner cannot catch up,
- * and cancels moves whose target is unreachable for too long or runs out of disk space. Not thread-safe.
+ * and cancels moves whose target is unreachable for too long or runs out of disk space, and {@link NeedlessRepairs}. Not
+ * thread-safe.
  */
 final class MoveDriver {
     private final Reconciler.Settings settings;
@@ -45,8 +46,10 @@ final class MoveDriver {
 
     private final Map<Long, ObservedMove> seen = new HashMap<>();
     private final Map<Long, Lag> lags = new HashMap<>();
-    /** By move id: the reason why this orchestrator has cancelled the move. */
-    private final Map<Long, String> cancelReasons = new HashMap<>();
+    /** By move id: how a move ends that this orchestrator has cancelled, and why. */
+    private final Map<Long, MoveEnd> cancelReasons = new HashMap<>();
+
+    private final NeedlessRepairs needless = new NeedlessRepairs();
 
     private List<MoveEnd> ends = new ArrayList<>();
     private List<Preference> promoted = new ArrayList<>();
@@ -98,11 +101,17 @@ final class MoveDriver {
                 latest == null || present.epoch.isNewerThan(latest.epoch()) || partition.recovering() ? null : latest;
         String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
         if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
-            cancelReasons.put(move.id(), reasonToCancel);
-            cancels.add(move.id());
+            cancel(move, Outcome.FAILED, reasonToCancel);
+        } else if (report != null && !move.cancelling() && needless.tryCancel(move, report, now)) {
+            cancel(move, Outcome.CANCELLED, "node " + move.from().orElseThrow() + " has returned with its data");
         } else if (report != null && !isNewlyPromoted(move, partition, report)) {
             step(move, report, now);
         }
+    }
+
+    private void cancel(Move move, Outcome outcome, String why) {
+        cancelReasons.put(move.id(), new MoveEnd(move.id(), outcome, why));
+        cancels.add(move.id());
     }
 
     /**
@@ -215,18 +224,18 @@ final class MoveDriver {
                 .map(why -> new MoveSteps.Next.End(new MoveEnd(move.id(), Outcome.FAILED, why, hasNewVoter)));
     }
 
-    /** Marks a cancelled move as failed if the orchestrator itself cancelled it. */
+    /** Gives a cancelled move its outcome and reason, if the orchestrator itself cancelled it. */
     private MoveEnd explained(Move move, MoveEnd end, NodeUptimes times) {
         if (end.outcome() != Outcome.CANCELLED) {
             return end;
         }
-        String why = cancelReasons.containsKey(move.id())
-                ? cancelReasons.get(move.id())
+        MoveEnd own = cancelReasons.get(move.id());
+        return own != null
+                ? own
                 : move.to()
                         .filter(to -> !times.isUp(to))
-                        .map(MoveDriver::unreachableReason)
-                        .orElse("");
-        return why.isEmpty() ? end : new MoveEnd(end.id(), Outcome.FAILED, why);
+                        .map(to -> new MoveEnd(end.id(), Outcome.FAILED, unreachableReason(to)))
+                        .orElse(end);
     }
 
     private void slowDown(Move move, PartitionReport report, ReconcileContext now) {

@@ -319,6 +319,47 @@ class ReconcilerTest {
     }
 
     @Test
+    void aRepairIsCancelledOnlyIfTheOldReplicaWorksBeforeTheNewOneHasData() {
+        begin(List.of(replace(0, "n3", "n4", MOVE_CAUSE_REPAIR), replace(1, "n3", "n4", MOVE_CAUSE_BALANCE)));
+        report(copyingToN4(1));
+        for (var group : List.of(
+                copyingToN4(0).unreachable("n3"),
+                copyingToN4(0).reconnected("n3"),
+                copyingToN4(0).lagging("n3"),
+                copyingToN4(0).needsSnapshot("n3"),
+                group(id(0), "n1", "n2", "n3").learners("n4").lagging("n4"))) {
+            report(group);
+            assertThat(decide().writes()).isEmpty();
+        }
+        report(copyingToN4(0));
+        unhealthy.add(node("n3"));
+        assertThat(decide().writes()).isEmpty();
+        unhealthy.clear();
+        assertThat(decide().writes()).containsExactly(new AbortMove(1));
+        override("n3", node -> node.declaredLost());
+        now += S;
+        assertThat(decide().writes()).doesNotContain(new AbortMove(1));
+    }
+
+    @Test
+    void aNodesReturnCancelsRepairsOnceADay() {
+        begin(List.of(replace(0, "n3", "n4", MOVE_CAUSE_REPAIR)));
+        report(copyingToN4(0));
+        assertThat(decide().writes()).containsExactly(new AbortMove(1));
+        cancel(1);
+        begin(List.of(replace(1, "n3", "n4", MOVE_CAUSE_REPAIR)));
+        report(copyingToN4(1));
+        now += NeedlessRepairs.ONCE_PER_NANOS - S;
+        assertThat(decide().writes()).isEmpty();
+        now += S;
+        assertThat(decide().writes()).containsExactly(new AbortMove(2));
+    }
+
+    private static Groups copyingToN4(int number) {
+        return group(id(number), "n1", "n2", "n3").learners("n4").needsSnapshot("n4");
+    }
+
+    @Test
     void aPlannedMoveBeginsOnlyIfItStillFits() {
         plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN), replace(1, "n1", "n4", MOVE_CAUSE_DRAIN));
         capacity = new DiskCapacity(Map.of(node("n4"), 150L), Map.of(id(0), 100L, id(1), 100L));

@@ -5,10 +5,12 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.platform.health.HealthMonitor;
+import io.aitta.platform.health.Heartbeat;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.proto.record.v1.PeerGreeting.Channel;
 import java.net.ConnectException;
@@ -21,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +46,8 @@ final class OutboundConnection implements PeerSocket.Owner {
             PeerSockets sockets,
             HealthMonitor health,
             SendQueues queues,
-            BiFunction<NodeId, Channel, PeerGreeting> greetings) {}
+            BiFunction<NodeId, Channel, PeerGreeting> greetings,
+            IntSupplier clusterVersion) {}
 
     /** @param sinceNanos when the other node accepted the greeting */
     private record Open(PeerSocket socket, InetSocketAddress address, long sinceNanos) {}
@@ -65,6 +69,9 @@ final class OutboundConnection implements PeerSocket.Owner {
     // Confined to the event loop.
     /** Sends the heartbeats while the connection is open, and otherwise ends the reconnect backoff. */
     private Future<?> timer = CompletableFuture.completedFuture(null);
+
+    /** The last heartbeat on the open connection. TCP keeps the order, so the receiver has it before the next one. */
+    private @Nullable Heartbeat lastHeartbeat;
 
     private long lastWorkedNanos = System.nanoTime();
     private boolean hasWarned;
@@ -112,7 +119,10 @@ final class OutboundConnection implements PeerSocket.Owner {
     public ByteString nextFrame() {
         if (isHeartbeatDue) {
             isHeartbeatDue = false;
-            return PeerFrames.heartbeat(dialer.health().heartbeatFor(node));
+            int version = dialer.clusterVersion().getAsInt();
+            var previous = Feature.HEARTBEAT_DELTAS.isEnabledAt(version) ? lastHeartbeat : null;
+            lastHeartbeat = dialer.health().heartbeatFor(node);
+            return PeerFrames.heartbeat(lastHeartbeat, previous);
         }
         var batch = queue.poll();
         if (batch == null) {
@@ -178,6 +188,7 @@ final class OutboundConnection implements PeerSocket.Owner {
             socket.close();
             return;
         }
+        lastHeartbeat = null;
         socket.passTo(this, 0);
         open = new Open(socket, address, System.nanoTime());
         sendHeartbeat();

@@ -1,5 +1,6 @@
 package io.aitta.partition.transport;
 
+import com.google.common.collect.Sets;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
@@ -25,12 +26,17 @@ import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.JournalFormatException;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** The encoding of messages between replicas ({@code aitta.record.v1.PeerBatchRecord}). Stateless. */
 public final class PeerCodec {
+    /** Bounds what the deltas of a faulty peer can accumulate. It is far above the size of any cluster. */
+    private static final int MAX_REACHABLE = 1 << 15;
+
     static final int RECORD_VERSION = 1;
 
     private PeerCodec() {}
@@ -93,13 +99,20 @@ public final class PeerCodec {
                 envelopes);
     }
 
-    static byte[] encode(Heartbeat heartbeat) {
+    /** @param previous the previous heartbeat on the connection, to encode only the changes of its reachable nodes; or null */
+    static byte[] encode(Heartbeat heartbeat, @Nullable Heartbeat previous) {
         var record = PeerHeartbeat.newBuilder()
                 .setHearsYou(heartbeat.hearsYou())
                 .setHasJoined(heartbeat.hasJoined())
                 .setExcludesYou(heartbeat.excludesYou())
-                .setFsyncMillis(heartbeat.fsyncMillis());
-        heartbeat.reachable().forEach(node -> record.addReachable(node.value()));
+                .setFsyncMillis(heartbeat.fsyncMillis())
+                .setIsDelta(previous != null);
+        Set<NodeId> before = previous == null ? Set.of() : previous.reachable();
+        // While the sender's view does not change, both sets are the same object, so the comparison costs nothing.
+        if (!before.equals(heartbeat.reachable())) {
+            Sets.difference(heartbeat.reachable(), before).forEach(node -> record.addReachable(node.value()));
+            Sets.difference(before, heartbeat.reachable()).forEach(node -> record.addNoLongerReachable(node.value()));
+        }
         heartbeat.fault().ifPresent(fault -> {
             // On the wire, STOPPING and REPLICA_STUCK are REJOINING, with a field that tells them apart.
             boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
@@ -114,18 +127,41 @@ public final class PeerCodec {
         return record.build().toByteArray();
     }
 
-    /** @throws IllegalArgumentException if a node id or the kind of fault is not valid */
-    static Heartbeat decodeHeartbeat(byte[] bytes) throws InvalidProtocolBufferException {
+    /**
+     * @param previous the previous heartbeat on the connection; null if there is none
+     * @throws IllegalArgumentException if a node id or the kind of fault is not valid, or a delta has no previous heartbeat
+     */
+    static Heartbeat decodeHeartbeat(byte[] bytes, @Nullable Heartbeat previous) throws InvalidProtocolBufferException {
         var record = PeerHeartbeat.parseFrom(bytes);
         return new Heartbeat(
                 record.getHearsYou(),
                 record.getHasJoined(),
                 record.getExcludesYou(),
-                record.getReachableList().stream().map(NodeId::new).collect(Collectors.toSet()),
+                reachableOf(record, previous),
                 record.getFaultKind().isEmpty()
                         ? Optional.empty()
                         : Optional.of(new Fault(faultKindOf(record), record.getFaultMessage(), stuckOf(record))),
                 record.getFsyncMillis());
+    }
+
+    private static Set<NodeId> reachableOf(PeerHeartbeat record, @Nullable Heartbeat previous) {
+        Set<NodeId> before = Set.of();
+        if (record.getIsDelta()) {
+            if (previous == null) {
+                throw new IllegalArgumentException("the first heartbeat of a connection must list all reachable nodes");
+            }
+            before = previous.reachable();
+        }
+        if (record.getReachableCount() == 0 && record.getNoLongerReachableCount() == 0) {
+            return before;
+        }
+        var reachable = new HashSet<>(before);
+        record.getReachableList().forEach(node -> reachable.add(new NodeId(node)));
+        record.getNoLongerReachableList().forEach(node -> reachable.remove(new NodeId(node)));
+        if (reachable.size() > MAX_REACHABLE) {
+            throw new IllegalArgumentException("heartbeats report more than " + MAX_REACHABLE + " reachable nodes");
+        }
+        return reachable;
     }
 
     private static List<Fault.StuckReplica> stuckOf(PeerHeartbeat record) {

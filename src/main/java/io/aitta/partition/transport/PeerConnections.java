@@ -303,7 +303,7 @@ public final class PeerConnections implements AutoCloseable {
             if (old != null) {
                 old.close();
             }
-            var dialer = new OutboundConnection.Dialer(sockets, health, sendQueues, this::greeting);
+            var dialer = new OutboundConnection.Dialer(sockets, health, sendQueues, this::greeting, this::clusterVersion);
             outbound.put(node, new OutboundConnection(node, host, port, dialer));
             withData(all -> all.add(node));
         }
@@ -460,7 +460,7 @@ public final class PeerConnections implements AutoCloseable {
         private final PeerSocket socket;
         /** Closed at the first heartbeat, which completes the handshake. */
         private final ConnectionGate.Pass pass;
-        /** The last heartbeat. It lists all nodes and nearly always equals the next one, which is then not decoded. */
+        /** The last heartbeat. It nearly always equals the next one, which is then not decoded: a repeated delta changes nothing. */
         private @Nullable Heartbeat heartbeat;
 
         private byte[] heartbeatBytes = {};
@@ -494,7 +494,7 @@ public final class PeerConnections implements AutoCloseable {
                 PeerConnections.this.receive(node, PeerCodec.decode(body));
             } else if (type == Type.HEARTBEAT) {
                 if (heartbeat == null || !Arrays.equals(body, heartbeatBytes)) {
-                    heartbeat = PeerCodec.decodeHeartbeat(body);
+                    heartbeat = PeerCodec.decodeHeartbeat(body, heartbeat);
                     heartbeatBytes = body;
                 }
                 heard(heartbeat);

@@ -11,6 +11,7 @@ import java.io.OutputStream;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The framing on the replication port. The node that connects sends {@link #MAGIC} and a greeting, gets {@link #MAGIC}
@@ -74,9 +75,13 @@ final class PeerFrames {
         return frame(Type.PADDING, ZEROS.substring(0, bytes));
     }
 
-    /** A heartbeat, padded to {@link #HEARTBEAT_PADDING} bytes. In a large cluster it needs no padding. */
-    static ByteString heartbeat(Heartbeat heartbeat) {
-        byte[] body = PeerCodec.encode(heartbeat);
+    /**
+     * A heartbeat, padded to {@link #HEARTBEAT_PADDING} bytes.
+     *
+     * @param previous see {@link PeerCodec#encode(Heartbeat, Heartbeat)}
+     */
+    static ByteString heartbeat(Heartbeat heartbeat, @Nullable Heartbeat previous) {
+        byte[] body = PeerCodec.encode(heartbeat, previous);
         return frame(Type.HEARTBEAT, body).concat(padding(Math.max(0, HEARTBEAT_PADDING - body.length)));
     }
 

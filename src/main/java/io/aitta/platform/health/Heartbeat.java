@@ -12,7 +12,7 @@ import java.util.Set;
  *     it. Its replicas run only then
  * @param excludesYou whether the receiver has joined a Pekko cluster, but is not a member of the sender's
  * @param reachable the nodes that the sender reaches on both the replication port and the cluster port, including
- *     itself
+ *     itself. After its first heartbeat, a connection carries only the changes of this set
  * @param fsyncMillis see {@link FsyncProbe#millis()}
  */
 public record Heartbeat(

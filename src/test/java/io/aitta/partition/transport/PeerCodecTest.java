@@ -3,7 +3,9 @@ package io.aitta.partition.transport;
 import static io.aitta.partition.replica.Statuses.N1;
 import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.health.Fault;
 import io.aitta.platform.health.Heartbeat;
@@ -17,6 +19,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class PeerCodecTest {
@@ -59,10 +63,37 @@ class PeerCodecTest {
         assertAnnouncedAsRejoining(Fault.ofStuck(N1, List.of(new Fault.StuckReplica(new PartitionId("t", 3, 1), -7))));
     }
 
+    @Test
+    void aHeartbeatListsOnlyTheChangesOfAThousandReachableNodes() throws IOException {
+        Heartbeat sent = reaching(0, 1_000);
+        Heartbeat received = PeerCodec.decodeHeartbeat(PeerCodec.encode(sent, null), null);
+        for (var next : List.of(reaching(0, 1_000), reaching(1, 1_000), reaching(0, 999), reaching(0, 1_000))) {
+            byte[] bytes = PeerCodec.encode(next, sent);
+            assertThat(bytes).hasSizeLessThan(50);
+            sent = next;
+            received = PeerCodec.decodeHeartbeat(bytes, received);
+            assertThat(received).isEqualTo(sent);
+        }
+        assertThat(PeerCodec.decodeHeartbeat(PeerCodec.encode(reaching(0, 0), null), received))
+                .as("a full list replaces the previous one, even if it is empty")
+                .isEqualTo(reaching(0, 0));
+    }
+
+    @Test
+    void aDeltaWithoutAPreviousHeartbeatIsRejected() {
+        byte[] delta = PeerCodec.encode(reaching(0, 3), reaching(0, 2));
+        assertThatThrownBy(() -> PeerCodec.decodeHeartbeat(delta, null)).hasMessageContaining("first heartbeat");
+    }
+
+    private static Heartbeat reaching(int first, int end) {
+        var nodes = IntStream.range(first, end).mapToObj(i -> new NodeId("node-" + i));
+        return new Heartbeat(true, true, false, nodes.collect(Collectors.toSet()), Optional.empty(), 1);
+    }
+
     private static void assertAnnouncedAsRejoining(Fault fault) throws IOException {
         var said = new Heartbeat(true, true, false, Set.of(N1), Optional.of(fault), 1);
-        byte[] bytes = PeerCodec.encode(said);
-        assertThat(PeerCodec.decodeHeartbeat(bytes)).isEqualTo(said);
+        byte[] bytes = PeerCodec.encode(said, null);
+        assertThat(PeerCodec.decodeHeartbeat(bytes, null)).isEqualTo(said);
         assertThat(PeerHeartbeat.parseFrom(bytes).getFaultKind()).isEqualTo("REJOINING");
     }
 

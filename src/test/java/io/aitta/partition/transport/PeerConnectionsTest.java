@@ -19,6 +19,7 @@ import io.aitta.platform.health.Heartbeat;
 import io.aitta.platform.security.NodeTls;
 import io.aitta.platform.security.TestCa;
 import io.aitta.proto.record.v1.PeerGreeting;
+import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
 import io.aitta.raft.LogIndex;
@@ -29,6 +30,7 @@ import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -243,6 +245,38 @@ class PeerConnectionsTest {
         Await.until("a message arrives", Duration.ofSeconds(10), () -> received.contains(message(2)));
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {5, 6})
+    void fromVersionSixOnlyAConnectionsFirstHeartbeatListsAllNodes(int version) throws Exception {
+        topology = topologyWith("directory-of-").toBuilder()
+                .setClusterVersion(version)
+                .build();
+        var one = open(N1, 1);
+        try (var port = new ServerSocket(0, 8, InetAddress.getByName(HOST))) {
+            one.sees(one.member(), memberAt(N2, 2, port.getLocalPort()));
+            for (int connection = 0; connection < 2; connection++) {
+                try (var socket = port.accept()) {
+                    var in = new DataInputStream(socket.getInputStream());
+                    socket.getOutputStream().write(in.readNBytes(PeerFrames.MAGIC.size()));
+                    assertThat(nextHeartbeat(in).getReachableList()).containsExactly("n1");
+                    var second = nextHeartbeat(in);
+                    assertThat(second.getIsDelta()).isEqualTo(version == 6);
+                    assertThat(second.getReachableCount()).isEqualTo(version == 6 ? 0 : 1);
+                }
+            }
+        }
+    }
+
+    private static PeerHeartbeat nextHeartbeat(DataInputStream in) throws IOException {
+        while (true) {
+            var type = PeerFrames.typeOf(in.readByte());
+            byte[] body = in.readNBytes(in.readInt());
+            if (type == PeerFrames.Type.HEARTBEAT) {
+                return PeerHeartbeat.parseFrom(body);
+            }
+        }
+    }
+
     @Test
     void aProcessWhoseDataDirectoryIsRemovedIsDisconnected() throws Exception {
         topology = topologyWith("directory-of-");
@@ -355,7 +389,7 @@ class PeerConnectionsTest {
         writeFrame(out, 1, greeting.build().toByteArray());
         writeFrame(out, 0, new byte[0]);
         var fault = Optional.of(new Fault(Fault.Kind.DISK_SLOW, "slow"));
-        writeFrame(out, 2, PeerCodec.encode(new Heartbeat(true, true, false, Set.of(N1, N2), fault, 3)));
+        writeFrame(out, 2, PeerCodec.encode(new Heartbeat(true, true, false, Set.of(N1, N2), fault, 3), null));
         writeFrame(out, 3, PeerCodec.encode(message(1)));
         return bytes.toByteArray();
     }

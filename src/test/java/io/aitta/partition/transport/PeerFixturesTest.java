@@ -86,7 +86,7 @@ class PeerFixturesTest {
                             .as(line)
                             .isEqualTo(bytes);
                 case HEARTBEAT ->
-                    assertThat(PeerCodec.encode(PeerCodec.decodeHeartbeat(bytes)))
+                    assertThat(PeerCodec.encode(PeerCodec.decodeHeartbeat(bytes, null), null))
                             .as(line)
                             .isEqualTo(bytes);
                 default -> {
@@ -149,7 +149,7 @@ class PeerFixturesTest {
                     new NodeId("n1"), new NodeId("n2"), 1_000, 0, 0, DiskSpace.ENOUGH, List.of(envelope));
             lines.add(RAFT + " " + HEX.formatHex(PeerCodec.encode(batch)));
         }
-        lines.add(HEARTBEAT + " " + HEX.formatHex(PeerCodec.encode((Heartbeat) samples.of(Heartbeat.class))));
+        lines.add(HEARTBEAT + " " + HEX.formatHex(PeerCodec.encode((Heartbeat) samples.of(Heartbeat.class), null)));
         new ClassFileImporter()
                         .withImportOption(location -> !location.contains("/io/aitta/proto/"))
                         .importUrl(CborMessage.class

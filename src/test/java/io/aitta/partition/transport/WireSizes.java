@@ -11,8 +11,9 @@ public final class WireSizes {
 
     private WireSizes() {}
 
+    /** Not the first heartbeat of its connection. The padding hides a change of up to a hundred reachable nodes. */
     public static int of(Heartbeat heartbeat) {
-        return PeerFrames.heartbeat(heartbeat).size();
+        return PeerFrames.heartbeat(heartbeat, heartbeat).size();
     }
 
     public static int of(NodeId from, NodeId to, List<MessageBatch.Envelope> envelopes) {

@@ -98,7 +98,8 @@ final class SimHealth {
         var monitor = running.values().iterator().next();
         return running.keySet().stream()
                 .filter(peer -> !peer.equals(monitor.self()))
-                .mapToDouble(peer -> WireSizes.idleBytesPerSecond(monitor.self(), peer, monitor.heartbeatFor(peer)))
+                .mapToDouble(peer -> WireSizes.idleBytesPerSecond(
+                        monitor.self(), peer, monitor.heartbeatFor(peer), running.size() - 1))
                 .sum();
     }
 

@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -62,6 +63,7 @@ final class DataConnection {
     private final NodeId node;
     private final Channel channel;
     private final Supplier<Optional<OutboundConnection>> address;
+    private final IntSupplier peers;
     private final ChannelMemory memory;
     private final DataTransport.Listener listener;
     private final Runnable flush = this::flush;
@@ -93,11 +95,13 @@ final class DataConnection {
             Channel channel,
             RoundEventLoop loop,
             Supplier<Optional<OutboundConnection>> address,
+            IntSupplier peers,
             ChannelMemory memory,
             DataTransport.Listener listener) {
         this.node = node;
         this.channel = channel;
         this.address = address;
+        this.peers = peers;
         this.memory = memory;
         this.sent = memory.sent.newAccount();
         this.listener = listener;
@@ -319,7 +323,7 @@ final class DataConnection {
         public ByteString nextFrame() throws IOException {
             if (isKeepAliveDue) {
                 isKeepAliveDue = false;
-                return PeerFrames.padding(PeerFrames.HEARTBEAT_PADDING);
+                return PeerFrames.keepAlive(peers.getAsInt());
             }
             var next = advance(this);
             return next == null ? ByteString.EMPTY : PeerFrames.data(next.message());

@@ -144,7 +144,13 @@ final class DataConnections implements DataTransport {
     private DataConnection open(NodeId node, Channel channel, RoundEventLoop loop, ChannelMemory memory) {
         boolean dials = self.value().compareTo(node.value()) < 0;
         return new DataConnection(
-                node, channel, loop, () -> dials ? replication.apply(node) : Optional.empty(), memory, allListeners);
+                node,
+                channel,
+                loop,
+                () -> dials ? replication.apply(node) : Optional.empty(),
+                pairs::size,
+                memory,
+                allListeners);
     }
 
     /** Accepts a connection if its node is known. */

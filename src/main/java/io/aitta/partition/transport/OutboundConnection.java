@@ -47,7 +47,8 @@ final class OutboundConnection implements PeerSocket.Owner {
             HealthMonitor health,
             SendQueues queues,
             BiFunction<NodeId, Channel, PeerGreeting> greetings,
-            IntSupplier clusterVersion) {}
+            IntSupplier clusterVersion,
+            IntSupplier peers) {}
 
     /** @param sinceNanos when the other node accepted the greeting */
     private record Open(PeerSocket socket, InetSocketAddress address, long sinceNanos) {}
@@ -122,7 +123,7 @@ final class OutboundConnection implements PeerSocket.Owner {
             int version = dialer.clusterVersion().getAsInt();
             var previous = Feature.HEARTBEAT_DELTAS.isEnabledAt(version) ? lastHeartbeat : null;
             lastHeartbeat = dialer.health().heartbeatFor(node);
-            return PeerFrames.heartbeat(lastHeartbeat, previous);
+            return PeerFrames.heartbeat(lastHeartbeat, previous, dialer.peers().getAsInt());
         }
         var batch = queue.poll();
         if (batch == null) {

@@ -303,7 +303,8 @@ public final class PeerConnections implements AutoCloseable {
             if (old != null) {
                 old.close();
             }
-            var dialer = new OutboundConnection.Dialer(sockets, health, sendQueues, this::greeting, this::clusterVersion);
+            var dialer = new OutboundConnection.Dialer(
+                    sockets, health, sendQueues, this::greeting, this::clusterVersion, outbound::size);
             outbound.put(node, new OutboundConnection(node, host, port, dialer));
             withData(all -> all.add(node));
         }

@@ -11,6 +11,7 @@ import java.io.OutputStream;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Greetings and heartbeats are padded. Suppose that a network drops only large packets, because of a wrong MTU.
  * Small heartbeats would get through, and the node would look healthy while all writes are lost. With padding, the
  * connection breaks, and cannot be reopened.
+ *
+ * <p>A node with many peers pads only a random sample of its heartbeats and keep-alives. That is enough: TCP delivers
+ * nothing behind a lost packet, so a connection breaks at its first large frame, whether that is padding or a write.
  */
 final class PeerFrames {
     /**
@@ -35,6 +39,9 @@ final class PeerFrames {
 
     /** The size in bytes to which a heartbeat is padded, so that it is larger than an Ethernet frame. */
     static final int HEARTBEAT_PADDING = 1_600;
+
+    /** A node sends the padding for at most this many peers, 270 kB/s. For 1,000 peers, it would be 8.5 MB/s. */
+    static final int MAX_PADDED_PEERS = 32;
 
     private static final ByteString ZEROS = ByteString.copyFrom(new byte[GREETING_PADDING]);
     private static final int ENCODER_BYTES = 512;
@@ -76,13 +83,23 @@ final class PeerFrames {
     }
 
     /**
-     * A heartbeat, padded to {@link #HEARTBEAT_PADDING} bytes.
-     *
      * @param previous see {@link PeerCodec#encode(Heartbeat, Heartbeat)}
+     * @param peers the number of nodes to which this node is connecting
      */
-    static ByteString heartbeat(Heartbeat heartbeat, @Nullable Heartbeat previous) {
+    static ByteString heartbeat(Heartbeat heartbeat, @Nullable Heartbeat previous, int peers) {
         byte[] body = PeerCodec.encode(heartbeat, previous);
-        return frame(Type.HEARTBEAT, body).concat(padding(Math.max(0, HEARTBEAT_PADDING - body.length)));
+        return frame(Type.HEARTBEAT, body).concat(padding(Math.max(0, paddedBytes(peers) - body.length)));
+    }
+
+    /** What a {@link DataConnection} sends to show that it works. */
+    static ByteString keepAlive(int peers) {
+        return padding(paddedBytes(peers));
+    }
+
+    private static int paddedBytes(int peers) {
+        return peers <= MAX_PADDED_PEERS || ThreadLocalRandom.current().nextInt(peers) < MAX_PADDED_PEERS
+                ? HEARTBEAT_PADDING
+                : 0;
     }
 
     /**

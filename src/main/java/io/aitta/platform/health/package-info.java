@@ -12,7 +12,7 @@
  *       the topology and the orchestrator's commands.
  * </ul>
  *
- * <p>Heartbeats are larger than an Ethernet frame, so a network that loses large packets loses them too. Each node
+ * <p>Heartbeats are padded ({@code PeerFrames}), so a network that loses large packets loses them too. Each node
  * diagnoses its own faults and announces them: a hung disk or a stuck replica ({@code StallDetector}), a slow disk ({@code SlowDiskDetector}),
  * corrupt data, or broken links to nodes that are running. An unhealthy node transfers its primaries by itself
  * ({@code FaultHandler}).

@@ -85,6 +85,15 @@ class PeerCodecTest {
         assertThatThrownBy(() -> PeerCodec.decodeHeartbeat(delta, null)).hasMessageContaining("first heartbeat");
     }
 
+    @Test
+    void anIdleNodeWithAThousandPeersSendsLittleButStillSomePadding() {
+        assertThat(1_000 * WireSizes.idleBytesPerSecond(N1, N2, reaching(0, 1_000), 1_000))
+                .isBetween(250_000.0, 600_000.0);
+        assertThat(WireSizes.idleBytesPerSecond(N1, N2, reaching(0, 3), PeerFrames.MAX_PADDED_PEERS))
+                .as("in a smaller cluster, every frame is padded")
+                .isGreaterThan(8_500);
+    }
+
     private static Heartbeat reaching(int first, int end) {
         var nodes = IntStream.range(first, end).mapToObj(i -> new NodeId("node-" + i));
         return new Heartbeat(true, true, false, nodes.collect(Collectors.toSet()), Optional.empty(), 1);

@@ -107,7 +107,8 @@ public record OrchestratorSettings(
     }
 
     private static long repairAfterOf(Config config) {
-        return waitNanos(ConfigSection.of(config, "aitta.orchestrator"), "repair-after");
+        // With 0, the nodes that are up would count as lost too.
+        return Math.max(1, waitNanos(ConfigSection.of(config, "aitta.orchestrator"), "repair-after"));
     }
 
     private static long waitNanos(ConfigSection section, String key) {

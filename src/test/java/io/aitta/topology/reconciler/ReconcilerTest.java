@@ -130,6 +130,24 @@ class ReconcilerTest {
     }
 
     @Test
+    void aChangeOfRepairAfterAppliesToANodeThatIsAlreadyDown() {
+        var lost = new ArrayList<Set<NodeId>>();
+        reconciler = new Reconciler(SETTINGS, (topology, conditions) -> {
+            lost.add(conditions.lost());
+            return plan;
+        });
+        kill("n3");
+        decide();
+        reconciler.setRepairAfter(3_600 * S);
+        now += 1_000 * S;
+        decide();
+        assertThat(lost).allMatch(Set::isEmpty);
+        reconciler.setRepairAfter(900 * S);
+        decide();
+        assertThat(lost).last().isEqualTo(Set.of(node("n3")));
+    }
+
+    @Test
     void aGroupWithoutAMajorityGetsNoNewMovesAndBlocksNoOtherMoves() {
         begin(List.of(
                 replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
@@ -298,6 +316,47 @@ class ReconcilerTest {
         assertThat(decide().writes())
                 .containsExactly(
                         new EndMoves(List.of(new MoveEnd(1, Outcome.FAILED, "node n4 has run out of disk space")), 42));
+    }
+
+    @Test
+    void aRepairIsCancelledOnlyIfTheOldReplicaWorksBeforeTheNewOneHasData() {
+        begin(List.of(replace(0, "n3", "n4", MOVE_CAUSE_REPAIR), replace(1, "n3", "n4", MOVE_CAUSE_BALANCE)));
+        report(copyingToN4(1));
+        for (var group : List.of(
+                copyingToN4(0).unreachable("n3"),
+                copyingToN4(0).reconnected("n3"),
+                copyingToN4(0).lagging("n3"),
+                copyingToN4(0).needsSnapshot("n3"),
+                group(id(0), "n1", "n2", "n3").learners("n4").lagging("n4"))) {
+            report(group);
+            assertThat(decide().writes()).isEmpty();
+        }
+        report(copyingToN4(0));
+        unhealthy.add(node("n3"));
+        assertThat(decide().writes()).isEmpty();
+        unhealthy.clear();
+        assertThat(decide().writes()).containsExactly(new AbortMove(1));
+        override("n3", node -> node.declaredLost());
+        now += S;
+        assertThat(decide().writes()).doesNotContain(new AbortMove(1));
+    }
+
+    @Test
+    void aNodesReturnCancelsRepairsOnceADay() {
+        begin(List.of(replace(0, "n3", "n4", MOVE_CAUSE_REPAIR)));
+        report(copyingToN4(0));
+        assertThat(decide().writes()).containsExactly(new AbortMove(1));
+        cancel(1);
+        begin(List.of(replace(1, "n3", "n4", MOVE_CAUSE_REPAIR)));
+        report(copyingToN4(1));
+        now += NeedlessRepairs.ONCE_PER_NANOS - S;
+        assertThat(decide().writes()).isEmpty();
+        now += S;
+        assertThat(decide().writes()).containsExactly(new AbortMove(2));
+    }
+
+    private static Groups copyingToN4(int number) {
+        return group(id(number), "n1", "n2", "n3").learners("n4").needsSnapshot("n4");
     }
 
     @Test

@@ -174,3 +174,22 @@ tests:
               summary: fsync takes 30ms on n3, over five times as long as on most nodes
               description: "Writes to its primaries may wait for it. aitta info shows the fsync time of each node."
               runbook: docs/operating/troubleshooting.md#slow-disk
+
+  - name: a node stops in maintenance, which ends after 30 minutes without its return
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="b:7402"}', values: 1 0x11}
+      - {series: 'aitta_build_info{instance="b:7402", node="n2"}', values: 1 stale}
+      - {series: 'aitta_node_in_maintenance{instance="a:7402", node="n2"}', values: _ 1x5 stale}
+      - {series: 'aitta_replication_lag_entries{instance="a:7402", table="t", partition="0", replica="n2"}', values: 0 20000x11}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: AittaNodeDown, exp_alerts: []}
+      - {eval_time: 30m, alertname: AittaReplicaLags, exp_alerts: []}
+      - eval_time: 45m
+        alertname: AittaNodeDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: aitta, instance: "b:7402"}
+            exp_annotations:
+              summary: Node b:7402 does not respond
+              description: Its metrics have been missing for a minute. Partitions keep working while a majority of their replicas is up.
+              runbook: docs/operating/troubleshooting.md#node-down

@@ -1,9 +1,13 @@
 # Alerts for Aitta. Critical ones cannot wait. Each has a `runbook`: a section of the documentation.
+# A node in maintenance raises no alert by its absence. If another node fails meanwhile, that node's alerts fire.
 groups:
   - name: aitta
     rules:
+      # aitta_build_info links the instance to the node's id. Maintenance lasts at most 24 hours.
       - alert: AittaNodeDown
-        expr: up{job="aitta"} == 0
+        expr: >-
+          up{job="aitta"} == 0
+          unless on (instance) (last_over_time(aitta_build_info[25h]) and on (node) aitta_node_in_maintenance == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -12,7 +16,7 @@ groups:
           runbook: docs/operating/troubleshooting.md#node-down
 
       - alert: AittaNodeNotReady
-        expr: aitta_node_ready == 0
+        expr: aitta_node_ready == 0 unless on (instance) (aitta_build_info and on (node) aitta_node_in_maintenance == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -30,7 +34,9 @@ groups:
           runbook: docs/operating/troubleshooting.md#node-unhealthy
 
       - alert: AittaPartitionWithoutPrimary
-        expr: min by (table, partition) (aitta_partition_has_primary) == 0
+        expr: >-
+          min by (table, partition) (aitta_partition_has_primary
+          unless on (instance) (aitta_build_info and on (node) aitta_node_in_maintenance == 1)) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -48,7 +54,9 @@ groups:
           runbook: docs/operating/cluster.md#replica-moves-slowdown-and-stuck
 
       - alert: AittaReplicaLags
-        expr: max by (table, partition, replica) (aitta_replication_lag_entries) > 10000
+        expr: >-
+          max by (table, partition, replica) (aitta_replication_lag_entries) > 10000
+          unless on (replica) label_replace(aitta_node_in_maintenance == 1, "replica", "$1", "node", "(.*)")
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -57,7 +65,9 @@ groups:
           runbook: docs/operating/troubleshooting.md#health-check-aitta-check
 
       - alert: AittaLearnerLags
-        expr: max by (replica) (aitta_learner_lag_seconds) > 60
+        expr: >-
+          max by (replica) (aitta_learner_lag_seconds) > 60
+          unless on (replica) label_replace(aitta_node_in_maintenance == 1, "replica", "$1", "node", "(.*)")
         for: 5m
         labels: {severity: warning}
         annotations:

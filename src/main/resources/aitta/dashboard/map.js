@@ -174,7 +174,7 @@ export class ClusterMap {
     return [
       el('h3', {}, `Node ${node.id}`),
       facts([
-        ['State', words(node.state) + (node.lost ? ', permanently lost' : '')],
+        ['State', words(node.state) + (node.lost ? ', permanently lost' : node.maintenance ? ', in maintenance' : '')],
         ['Version', node.release],
         ['Zone', node.zone],
         ['Weight', node.weight],

@@ -34,6 +34,9 @@ export const slotsOf = (partition) => `${number(partition.first_slot)}–${numbe
 export function flagOf(replica, partition, nodes) {
   const node = nodes.get(replica.node);
   const state = replica.state;
+  if (node?.maintenance && partition.state !== 'PARTITION_STATE_NO_PRIMARY') {
+    return ['busy', 'its node is in maintenance'];
+  }
   if (node && !isLive(node)) {
     return ['bad', `its node is ${words(node.state)}`];
   }
@@ -78,6 +81,8 @@ export function lacksPrimary(partition, nodes) {
   return !primary || !isLive(nodes.get(primary.node) ?? {});
 }
 
+const endOf = (maintenance) => new Date(number(maintenance.end_millis)).toLocaleString();
+
 /** The number of voters on live nodes. */
 export function liveVoters(partition, nodes) {
   return partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isLive(nodes.get(replica.node) ?? {})).length;
@@ -93,7 +98,9 @@ export function attention(nodes, partitions, topology, since, minorityWarning) {
   const found = [];
   const tell = (kind, key, text) => found.push({ kind, key, text });
   for (const node of nodes) {
-    if (node.fault) {
+    if (node.maintenance && (!node.fault || node.fault === 'stopping')) {
+      tell('warn', `node ${node.id}`, `${node.id} is in planned maintenance until ${endOf(node.maintenance)}`);
+    } else if (node.fault) {
       tell('bad', `node ${node.id}`, node.fault_message);
     } else if (!isLive(node)) {
       tell('bad', `node ${node.id}`, `${node.id} is ${words(node.state)}${since(node.id)}`);
@@ -105,11 +112,15 @@ export function attention(nodes, partitions, topology, since, minorityWarning) {
   if (orphans.length > 0) {
     tell('bad', 'primary', `${some(orphans)} without a primary`);
   }
-  const thin = partitions.filter((partition) => liveVoters(partition, byId) < number(partition.replicas_wanted));
+  // A planned absence has its own line above.
+  const isPlanned = (replica) => Boolean(byId.get(replica.node)?.maintenance);
+  const plannedAway = (partition) =>
+    partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isPlanned(replica) && !isLive(byId.get(replica.node))).length;
+  const thin = partitions.filter((partition) => liveVoters(partition, byId) + plannedAway(partition) < number(partition.replicas_wanted));
   if (thin.length > 0) {
     tell('warn', 'thin', `${some(thin)} with fewer live replicas than wanted`);
   }
-  const failed = partitions.filter((partition) => !isSplitting(partition) && partition.replicas.some((replica) => replica.state?.failed));
+  const failed = partitions.filter((partition) => !isSplitting(partition) && partition.replicas.some((replica) => replica.state?.failed && !(replica.state.starting && isPlanned(replica))));
   if (failed.length > 0) {
     tell('bad', 'failed', `${some(failed)} with a failed replica`);
   }

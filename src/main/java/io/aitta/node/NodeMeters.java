@@ -9,6 +9,7 @@ import io.aitta.common.ApiEnums;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -29,6 +30,9 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.MultiGauge;
+import io.micrometer.core.instrument.Tags;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.List;
@@ -36,6 +40,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -358,6 +363,28 @@ final class NodeMeters {
                                 reported.of(reportedMillis.getAsLong(), nowMillis.getAsLong())))
                         .map(millis -> millis / 1e3)
                         .orElse(0.0));
+    }
+
+    /**
+     * Returns a listener for new topologies. A stopped node reports nothing, so the voters of {@code _meta} report the
+     * maintenance of all nodes. If every node did, a zone of a large cluster would add hundreds of thousands of series.
+     */
+    Consumer<Topology> ofMaintenance() {
+        var gauge = MultiGauge.builder("aitta.node.in.maintenance")
+                .description("1 if the node in the label is in maintenance, else 0")
+                .register(registry);
+        return topology -> {
+            boolean reportsAll = topology.partition(PartitionId.META)
+                    .filter(meta -> meta.voters().contains(self))
+                    .isPresent();
+            var rows = new ArrayList<MultiGauge.Row<?>>();
+            for (var node : topology.nodes()) {
+                if (node.id().equals(self) || reportsAll && node.inMaintenance()) {
+                    rows.add(MultiGauge.Row.of(Tags.of("node", node.id().value()), node.inMaintenance() ? 1 : 0));
+                }
+            }
+            gauge.register(rows, true);
+        };
     }
 
     boolean isOrchestrator() {

@@ -126,6 +126,7 @@ record Reporting(
         meters.ofBackups(
                 link.view(), () -> frontend.backups().progress().getShippedMillis(), resources.clock()::millis);
         base.opened(link.view().subscribe(meters::countEndedMoves));
+        base.opened(link.view().subscribe(meters.ofMaintenance()));
         base.opened(link.view().subscribe(new TopologyEvents(metrics.events(), meters::isOrchestrator)));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         link.system()

@@ -6,6 +6,7 @@ import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.io.UncheckedIOException;
@@ -41,6 +42,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
 
     private final TimerScheduler<RegistrarMessage> timers;
     private final Orchestrator.Node node;
+    // With the maintenance in which the node found itself at its start, which tells the orchestrator of the restart.
+    private final NodeInfo info;
     private final String member;
     private final ActorRef<OrchestratorMessage> orchestrator;
     private final Duration helloInterval;
@@ -74,6 +77,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         super(context);
         this.timers = timers;
         this.node = node;
+        info = node.info()
+                .withMaintenance(node.view().onDisk().node(node.info().id()).flatMap(NodeInfo::maintenance));
         this.member = member;
         this.orchestrator = orchestrator;
         this.helloInterval = helloInterval;
@@ -117,7 +122,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
 
     private Behavior<RegistrarMessage> sayHello() {
         orchestrator.tell(new OrchestratorMessage.Hello(
-                node.info(),
+                info,
                 member,
                 known,
                 node.view().onDisk().epoch().value(),

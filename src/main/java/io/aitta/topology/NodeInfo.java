@@ -7,6 +7,7 @@ import io.aitta.common.Zones;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.ExternalEndpoints;
+import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.Node;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -82,6 +83,23 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return message().getDraining();
     }
 
+    /**
+     * Whether the node has been granted a planned absence, and so may stop at any time. It gets no primaries and no new
+     * replicas, but keeps its share of the replicas, and these are not rebuilt elsewhere.
+     */
+    public boolean inMaintenance() {
+        return message().hasMaintenance();
+    }
+
+    public Optional<Maintenance> maintenance() {
+        return inMaintenance() ? Optional.of(message().getMaintenance()) : Optional.empty();
+    }
+
+    /** Whether the node should give its primaries to other nodes: it is draining or in maintenance. */
+    public boolean shedsPrimaries() {
+        return draining() || inMaintenance();
+    }
+
     /** Whether the node's replicas count as lost: see {@link #isDeclaredLost} and {@link #hasLostDisk}. */
     public boolean lost() {
         return isDeclaredLost() || hasLostDisk();
@@ -153,6 +171,11 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return with(next -> next.getNodeBuilder().setDraining(true).setReplacedBy(replacement));
     }
 
+    public NodeInfo withMaintenance(Optional<Maintenance> maintenance) {
+        return with(next -> maintenance.ifPresentOrElse(
+                next.getNodeBuilder()::setMaintenance, next.getNodeBuilder()::clearMaintenance));
+    }
+
     public NodeInfo undrained() {
         return with(next -> next.getNodeBuilder().clearDraining().clearLost().clearReplacedBy());
     }
@@ -174,19 +197,21 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         return !message().getClusterEndpoint().isEmpty();
     }
 
+    /** Also ends the node's maintenance, because the node must get new replicas when it has rejoined. */
     public NodeInfo withLostDisk() {
-        return with(next -> next.setDiskLost(true));
+        return with(next -> next.setDiskLost(true).getNodeBuilder().clearMaintenance());
     }
 
     /**
      * Returns a copy with the overrides that administrators have set on {@code known}, the node's existing entry in the
-     * topology: weight, zone, draining and declared lost. They take precedence over the node's configuration when it
+     * topology: weight, zone, draining, maintenance and declared lost. They take precedence over the node's configuration when it
      * registers again.
      */
     public NodeInfo withOverridesOf(NodeInfo known) {
         NodeInfo node = known.record.getWeightOverridden() ? withWeight(known.weight()) : this;
         node = known.record.getZoneOverridden() ? node.withZone(known.zone()) : node;
         node = known.draining() ? node.drained(known.replacedBy()) : node;
+        node = node.withMaintenance(known.maintenance());
         return known.isDeclaredLost() ? node.declaredLost() : node;
     }
 

@@ -112,6 +112,9 @@ public sealed interface TopologyCommand {
      */
     record CancelLoad(long generation, String reason) implements TopologyCommand {}
 
+    /** Ends each maintenance whose time is over at {@code nowMillis}, in Unix milliseconds. */
+    record ExpireMaintenance(long nowMillis) implements TopologyCommand {}
+
     /** Reports that learners have become voters. Other replicas in the report are ignored. */
     record ReportPromoted(List<Preference> promoted) implements TopologyCommand {}
 

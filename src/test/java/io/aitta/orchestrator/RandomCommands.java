@@ -29,6 +29,7 @@ import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.rules.AdminRequests;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -59,7 +60,7 @@ final class RandomCommands {
     }
 
     private TopologyCommand command() {
-        return switch (random.nextInt(14)) {
+        return switch (random.nextInt(15)) {
             case 0 ->
                 random.nextBoolean()
                         ? new TopologyCommand.RegisterNode(newcomer())
@@ -84,12 +85,23 @@ final class RandomCommands {
                     default -> new TopologyCommand.ReportRecovered(some(this::partition));
                 };
             case 6 -> recover();
+            case 14 -> maintenance();
             case 7, 8 ->
                 random.nextInt(8) == 0
                         ? overdueLoad()
                         : new TopologyCommand.ByAdmin(load(), up(), 3, random.nextInt(1_000));
             default -> new TopologyCommand.ByAdmin(adminCommand(), up(), 3, random.nextInt(1_000));
         };
+    }
+
+    private TopologyCommand maintenance() {
+        if (random.nextInt(4) == 0) {
+            return new TopologyCommand.ExpireMaintenance(random.nextInt(4_000));
+        }
+        Message command = random.nextBoolean()
+                ? AdminRequests.beginMaintenance(topology, List.of(node()), Duration.ofSeconds(1), random.nextBoolean())
+                : AdminRequests.endMaintenance(node());
+        return new TopologyCommand.ByAdmin(command, up(), 3, random.nextInt(1_000));
     }
 
     private Message adminCommand() {

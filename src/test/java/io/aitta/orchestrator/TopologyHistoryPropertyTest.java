@@ -44,18 +44,17 @@ class TopologyHistoryPropertyTest {
         var accepted = new HashSet<Class<?>>();
 
         // Some commands are seldom valid, and each new one changes the random sequence.
-        for (int run = 0; run < 30 || run < 300 && !accepted.containsAll(AdminRules.types()); run++) {
+        var wanted = new HashSet<Class<?>>(AdminRules.types());
+        wanted.addAll(List.of(TopologyCommand.class.getPermittedSubclasses()));
+        wanted.removeAll(List.of(TopologyCommand.BootstrapCluster.class, TopologyCommand.ByAdmin.class));
+        for (int run = 0; run < 30 || run < 1_000 && !accepted.containsAll(wanted); run++) {
             Topology topology = bootstrapped();
             for (int step = 0; step < 100; step++) {
                 topology = stepped(topology, RandomCommands.next(random.nextLong(), topology), accepted);
             }
         }
-        accepted.add(TopologyCommand.BootstrapCluster.class);
-        accepted.add(TopologyCommand.ByAdmin.class);
 
-        assertThat(accepted)
-                .contains(TopologyCommand.class.getPermittedSubclasses())
-                .containsAll(AdminRules.types());
+        assertThat(accepted).containsAll(wanted);
     }
 
     private static Topology stepped(Topology before, TopologyCommand command, Set<Class<?>> accepted) {

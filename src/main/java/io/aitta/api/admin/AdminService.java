@@ -8,6 +8,10 @@ import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.BeginMaintenanceRequest;
+import io.aitta.proto.v1.BeginMaintenanceResponse;
+import io.aitta.proto.v1.CanStopRequest;
+import io.aitta.proto.v1.CanStopResponse;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.ChangeSettingResponse;
@@ -30,6 +34,7 @@ import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
+import io.aitta.proto.v1.EndMaintenanceRequest;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FailOverResponse;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
@@ -98,6 +103,7 @@ record AdminService(
         AdminCommandSender commands,
         TableService tables,
         NodeService nodes,
+        MaintenanceService maintenance,
         UserService users,
         SettingsService settings,
         ReplicaService replicas,
@@ -178,6 +184,21 @@ record AdminService(
 
     @Override
     public CompletionStage<ChangeResponse> undrainNode(UndrainNodeRequest request) {
+        return commands.change(request, call);
+    }
+
+    @Override
+    public CompletionStage<CanStopResponse> canStop(CanStopRequest request) {
+        return maintenance.canStop(request, call);
+    }
+
+    @Override
+    public CompletionStage<BeginMaintenanceResponse> beginMaintenance(BeginMaintenanceRequest request) {
+        return maintenance.beginMaintenance(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> endMaintenance(EndMaintenanceRequest request) {
         return commands.change(request, call);
     }
 

@@ -75,6 +75,7 @@ public record AdminServiceFactory(
         var live = new LiveStateCollector(agents, health);
         var tables = new TableService(commands, view, messages, live, limits, splitVeto);
         var nodes = new NodeService(commands, view, messages, live);
+        var maintenance = new MaintenanceService(commands, view, live);
         var users = new UserService(commands, view, health, access);
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);
@@ -89,6 +90,7 @@ public record AdminServiceFactory(
                 commands,
                 tables,
                 nodes,
+                maintenance,
                 users,
                 config,
                 replicas,

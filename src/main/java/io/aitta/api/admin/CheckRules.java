@@ -36,6 +36,7 @@ import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
 import io.aitta.proto.v1.DiskSpace;
+import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
@@ -46,6 +47,7 @@ import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
 import io.aitta.topology.LoadInfo;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Regions;
 import io.aitta.topology.TableInfo;
@@ -54,6 +56,7 @@ import io.aitta.topology.Upgrade;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.balancer.UnmovableReplicas;
 import io.aitta.topology.reconciler.SplitPolicy;
+import io.aitta.topology.rules.MaintenanceRules;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -210,6 +213,7 @@ final class CheckRules {
         cluster.vitals().forEach(this::registration);
         cluster.moves().forEach(this::move);
         cluster.partitions().forEach(this::partition);
+        majoritiesInMaintenance();
         findings.addAll(new RegionChecks(cluster).unsettled());
     }
 
@@ -262,12 +266,53 @@ final class CheckRules {
 
     private void node(Node node) {
         var id = new NodeId(node.getId());
-        if (cluster.faults().containsKey(id)) {
+        Fault fault = cluster.faults().get(id);
+        if (node.hasMaintenance() && (fault == null || fault.kind() == Fault.Kind.STOPPING)) {
+            maintenance(id, node.getMaintenance());
+        } else if (fault != null) {
             // Report the root cause rather than its symptoms, such as an unresponsive node.
             fault(id);
         } else {
             state(node, cluster.reports().node(id).isPresent());
         }
+    }
+
+    private void maintenance(NodeId node, Maintenance maintenance) {
+        about(
+                CHECK_VERDICT_HEALTHY,
+                CHECK_KIND_NODE,
+                node.value(),
+                "is " + (cluster.isReached(node) ? "running" : "away") + ", and in maintenance until "
+                        + (maintenance.getUntilRestart() ? "it has restarted, or until " : "")
+                        + Instant.ofEpochSecond(maintenance.getEndMillis() / 1_000)
+                        + ". To end that now: aitta node end-maintenance " + node);
+    }
+
+    /** Maintenance was safe when it was granted, but another node may have failed or fallen behind since. */
+    private void majoritiesInMaintenance() {
+        Set<NodeId> planned = cluster.topology().nodes().stream()
+                .filter(NodeInfo::inMaintenance)
+                .map(NodeInfo::id)
+                .collect(Collectors.toSet());
+        if (planned.isEmpty()) {
+            return;
+        }
+        var obstacles = MaintenanceService.rules(cluster.topology(), cluster.reports(), cluster.faults()::containsKey)
+                .obstacles(planned, true);
+        if (!obstacles.isEmpty()) {
+            add(
+                    CHECK_VERDICT_DEGRADED,
+                    CHECK_KIND_PARTITION,
+                    "a majority depends on nodes in maintenance, so start them or keep them running: "
+                            + MaintenanceRules.rejection(obstacles).message());
+        }
+    }
+
+    private boolean isInMaintenance(String node) {
+        return cluster.topology()
+                .node(new NodeId(node))
+                .filter(NodeInfo::inMaintenance)
+                .isPresent();
     }
 
     private void state(Node node, boolean hasResponded) {
@@ -756,6 +801,9 @@ final class CheckRules {
                 known -> InvariantChecks.problem(known, partition, new NodeId(replica.getNode()), cluster.reports()));
         if (brokenInvariant.isPresent()) {
             about(CHECK_KIND_REPLICA, partition, replica, brokenInvariant.get());
+        } else if (isInMaintenance(replica.getNode()) && !(state.getFailed() && !state.getStarting())) {
+            // The replica is expected to stop, start and catch up, and no majority counts on it meanwhile.
+            return;
         } else if (!state.getKnown()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is not there");
         } else if (state.getStarting()) {

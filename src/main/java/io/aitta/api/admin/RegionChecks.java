@@ -97,7 +97,7 @@ record RegionChecks(CheckRules.ClusterState cluster) {
                 .primary()
                 .filter(primary -> partition.voters().stream()
                         .filter(voter -> up.contains(voter)
-                                && !cluster.topology().node(voter).orElseThrow().draining())
+                                && !cluster.topology().node(voter).orElseThrow().shedsPrimaries())
                         .anyMatch(voter -> rank.applyAsInt(voter) < rank.applyAsInt(primary.node())))
                 .isPresent();
     }

@@ -84,8 +84,8 @@ public final class BackupCreator {
     }
 
     /** @throws BackupException after {@link #stop} */
-    void checkStopped() {
-        copies.checkStopped();
+    void canStopped() {
+        copies.canStopped();
     }
 
     /** @throws BackupException if {@link #stop} is called before or meanwhile */

@@ -89,7 +89,7 @@ final class PartitionBackup {
     }
 
     /** @throws BackupException after {@link #stop} */
-    void checkStopped() {
+    void canStopped() {
         if (stopped.getCount() == 0) {
             throw stopped();
         }
@@ -244,7 +244,7 @@ final class PartitionBackup {
             var trusted = new ArrayList<Segment>();
             while (!state.isComplete()) {
                 int number = next++;
-                checkStopped();
+                canStopped();
                 List<Segment> discarded;
                 if (storage.exists(name(number) + SUMMARY)) {
                     var summary = ChecksummedJson.read(storage, name(number) + SUMMARY, Summary.class);
@@ -304,7 +304,7 @@ final class PartitionBackup {
 
         private void checkExist(List<Segment> segments) throws IOException {
             for (Segment segment : segments) {
-                checkStopped();
+                canStopped();
                 if (!storage.exists(name(segment.number()))) {
                     throw new BackupException.Corrupt("'" + storage.locate(name(segment.number()))
                             + "' is missing; leave out --resume to start a new backup");
@@ -319,7 +319,7 @@ final class PartitionBackup {
                 try {
                     return attempt.run();
                 } catch (AittaException failure) {
-                    checkStopped();
+                    canStopped();
                     if (failure instanceof Rejected && wasSwitched()) {
                         throw new BackupException.TableReplaced(table.getName());
                     }
@@ -348,7 +348,7 @@ final class PartitionBackup {
             BackupRecord record = reading.next(timeout.silence());
             lastRecordNanos = System.nanoTime();
             retries = 0;
-            checkStopped();
+            canStopped();
             return record;
         }
 

@@ -253,7 +253,7 @@ public final class ScheduledBackup {
     private boolean catchUp(ChangeShipper shipper) throws IOException {
         long progressNanos = source.nanoTime();
         while (true) {
-            creator.checkStopped();
+            creator.canStopped();
             long bytesBefore = shipper.log().bytesOfChanges();
             long behindBefore = shipper.entriesBehind();
             boolean hasMore = retrying(shipper::ship);
@@ -367,7 +367,7 @@ public final class ScheduledBackup {
     }
 
     private void verified(long bytes) {
-        creator.checkStopped();
+        creator.canStopped();
         progress.verified(bytes);
     }
 

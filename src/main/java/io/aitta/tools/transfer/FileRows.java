@@ -46,7 +46,7 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
             long row = 0;
             var checksum = new CRC32C();
             for (; row < from.totals().rows() && skip(reader, checksum); row++) {
-                pump.checkStopped();
+                pump.canStopped();
             }
             boolean isSame = row == 0 || cursorOf(checksum).equals(ByteString.copyFrom(from.cursor()));
             if (row < from.totals().rows() || !isSame) {

@@ -44,13 +44,13 @@ public final class KeySnapshots {
     /**
      * Passes on the rows of a key, of which a missing key has none.
      *
-     * @param checkStopped may throw to abort the read
+     * @param canStopped may throw to abort the read
      */
-    void read(ByteString key, Runnable checkStopped, BiConsumer<PartitionRows.Key, Row> out) throws IOException {
+    void read(ByteString key, Runnable canStopped, BiConsumer<PartitionRows.Key, Row> out) throws IOException {
         try (var rows = new PartitionRows(PartitionRows::temporaryFile, PartitionRows.Use.FILE, (list, index) -> {})) {
             for (int tries = 1; ; tries++) {
                 try {
-                    receive(key, checkStopped, rows);
+                    receive(key, canStopped, rows);
                     break;
                 } catch (AittaException e) {
                     if (tries == TRIES || !PartitionRows.isTemporary(e) || e.reason() == ErrorReason.INTERRUPTED) {
@@ -64,7 +64,7 @@ public final class KeySnapshots {
         }
     }
 
-    private void receive(ByteString key, Runnable checkStopped, PartitionRows rows) throws IOException {
+    private void receive(ByteString key, Runnable canStopped, PartitionRows rows) throws IOException {
         int slot = KeyHash.slotOf(key.toByteArray());
         var request = ReadPartitionRequest.newBuilder()
                 .setTable(table)
@@ -72,7 +72,7 @@ public final class KeySnapshots {
                 .setKey(key);
         try (var stream = new PartitionStream(client, request.build())) {
             Supplier<BackupRecord> records = () -> {
-                checkStopped.run();
+                canStopped.run();
                 return stream.next(PartitionRows.SILENCE).orElseThrow();
             };
             var end = rows.receive(records);

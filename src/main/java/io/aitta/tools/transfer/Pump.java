@@ -178,7 +178,7 @@ public final class Pump<O> {
             window.settleFirst();
         }
         window.awaitCapacity(bytes);
-        checkStopped();
+        canStopped();
         keys.add(row.key());
         window.add(bytes, () -> sink.write(origin, row), (written, error) -> settled(origin, row, written, error));
         poll();
@@ -187,7 +187,7 @@ public final class Pump<O> {
     /** Reports a row that cannot be read. */
     public void invalid(O origin, String problem) {
         window.settle();
-        checkStopped();
+        canStopped();
         fail(new Failure<>(origin, 0, problem, Optional.empty()));
     }
 
@@ -200,14 +200,14 @@ public final class Pump<O> {
             }
         });
         poll();
-        checkStopped();
+        canStopped();
     }
 
     /**
      * Aborts the source if the pump has been stopped. A source calls this while it works for a long time without
      * writing a row.
      */
-    public void checkStopped() {
+    public void canStopped() {
         if (stopped || hasFailed) {
             throw new Stopped();
         }

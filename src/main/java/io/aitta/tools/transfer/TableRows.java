@@ -84,7 +84,7 @@ public record TableRows(
                 if (e.retryAfter().isEmpty() || tries == Pump.TRIES) {
                     throw e;
                 }
-                pump.checkStopped();
+                pump.canStopped();
             } catch (InterruptedException e) {
                 throw new AittaException.Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for rows");
             }
@@ -102,7 +102,7 @@ public record TableRows(
         }
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
         if (entry.isLargeBitmap() || !readAtOnce(entry, splitter::add)) {
-            readSnapshot(entry.key(), pump::checkStopped, rows);
+            readSnapshot(entry.key(), pump::canStopped, rows);
         }
         splitter.flush();
     }
@@ -125,11 +125,11 @@ public record TableRows(
         return isWhole;
     }
 
-    private void readSnapshot(ByteString key, Runnable checkStopped, Consumer<Row> rows) throws IOException {
+    private void readSnapshot(ByteString key, Runnable canStopped, Consumer<Row> rows) throws IOException {
         // The snapshot has the expiry time by the cluster's clock, so the cluster is asked how much of it remains.
         Supplier<Long> remaining = Suppliers.memoize(
                 () -> commands.apply(Element.of("PTTL", key).items()).getInteger());
-        snapshots.read(key, checkStopped, (stored, row) -> {
+        snapshots.read(key, canStopped, (stored, row) -> {
             long millis = stored.expiresAtMillis() == 0 ? NEVER_EXPIRES : remaining.get();
             if (millis == NEVER_EXPIRES || millis > 0) {
                 rows.accept(millis > 0 ? row.expiringAfter(millis) : row);

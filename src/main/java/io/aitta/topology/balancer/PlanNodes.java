@@ -50,7 +50,8 @@ final class PlanNodes {
             zoneOf[node] = requireNonNull(zones.get(info.zone()));
             weights[node] = info.weight();
             lost[node] = info.lost() || conditions.lost().contains(info.id());
-            up[node] = conditions.up().contains(info.id());
+            // A node in maintenance may stop at any time, so the plan treats it as temporarily down.
+            up[node] = conditions.up().contains(info.id()) && !info.inMaintenance();
         }
     }
 

@@ -235,11 +235,11 @@ final class MoveBacklog {
     private static boolean canBegin(PlannedMove planned, Topology topology, NodeUptimes times) {
         PartitionInfo partition = topology.partition(planned.partition()).orElseThrow();
         boolean isTargetUp = planned.to().map(times::isUp).orElse(true);
-        // Do not remove a voter that is up, without a replacement, while another voter is down.
+        // Do not remove a voter that is up, without a replacement, while another voter is down or in maintenance.
         boolean isSpare = planned.to().isPresent()
                 || partition.voters().stream()
                         .filter(voter -> !planned.from().equals(Optional.of(voter)))
-                        .allMatch(times::isUp)
+                        .allMatch(voter -> times.isUp(voter) && !times.isInMaintenance(voter))
                 || planned.from()
                         .filter(from -> times.isUp(from) && partition.voters().contains(from))
                         .isEmpty();

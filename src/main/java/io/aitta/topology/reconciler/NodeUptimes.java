@@ -18,6 +18,7 @@ import java.util.Set;
 final class NodeUptimes {
     private final Map<NodeId, Long> healthySince = new HashMap<>();
     private final Map<NodeId, Long> unreachableSince = new HashMap<>();
+    private final Set<NodeId> inMaintenance = new HashSet<>();
     private Set<NodeId> up = Set.of();
     private Set<NodeId> lost = Set.of();
     private long nowNanos;
@@ -29,6 +30,7 @@ final class NodeUptimes {
      */
     Set<NodeId> update(Topology topology, Set<NodeId> reachable, Set<NodeId> unhealthy, long now, long lostAfterNanos) {
         nowNanos = now;
+        inMaintenance.clear();
         var present = new HashSet<NodeId>();
         var gone = new HashSet<NodeId>();
         var known = new HashSet<NodeId>();
@@ -48,7 +50,10 @@ final class NodeUptimes {
                 healthySince.remove(id);
                 unreachableSince.putIfAbsent(id, now);
             }
-            if (node.lost() || unreachableFor(id) >= lostAfterNanos) {
+            if (node.inMaintenance()) {
+                inMaintenance.add(id);
+            }
+            if (node.lost() || !node.inMaintenance() && unreachableFor(id) >= lostAfterNanos) {
                 gone.add(id);
             }
         }
@@ -72,13 +77,17 @@ final class NodeUptimes {
         return up;
     }
 
-    /** Nodes that were declared lost, or have been unreachable for too long. */
+    /** Nodes that were declared lost, or have been unreachable for too long and are not in maintenance. */
     Set<NodeId> lost() {
         return lost;
     }
 
     boolean isUp(NodeId node) {
         return up.contains(node);
+    }
+
+    boolean isInMaintenance(NodeId node) {
+        return inMaintenance.contains(node);
     }
 
     boolean isHealthy(NodeId node) {
@@ -103,7 +112,7 @@ final class NodeUptimes {
      */
     long nextLossAt(long lostAfterNanos) {
         return unreachableSince.entrySet().stream()
-                .filter(away -> !lost.contains(away.getKey()))
+                .filter(away -> !lost.contains(away.getKey()) && !isInMaintenance(away.getKey()))
                 .mapToLong(away -> away.getValue() + lostAfterNanos)
                 .min()
                 .orElse(Long.MAX_VALUE);

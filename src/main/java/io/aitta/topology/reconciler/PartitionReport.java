@@ -98,6 +98,12 @@ public record PartitionReport(
         return member.equals(primary) || peer != null && peer.hasAcknowledged() && !isUnavailable(member);
     }
 
+    /** Whether the member is known to append log entries, and lacks at most {@code maxLag} of them. */
+    public boolean isCaughtUp(NodeId member, long maxLag) {
+        Peer peer = peers.get(member);
+        return isWorking(member) && (peer == null || last.value() - peer.match().value() <= maxLag);
+    }
+
     /** Whether a majority of the voters are working, or may still respond. */
     public boolean hasMajority() {
         long unavailable =

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Transfers primary roles to the preferred replicas: a few at a time. It waits until the preferred replica's node has
- * been healthy for long enough, unless the primary's node is draining. Failed attempts are retried with exponential
+ * been healthy for long enough, unless the primary's node is draining or in maintenance. Failed attempts are retried with exponential
  * backoff. Not thread-safe.
  */
 final class PrimaryTransfers {
@@ -32,7 +32,7 @@ final class PrimaryTransfers {
 
     private static final Backoff BACKOFF_NANOS = new Backoff(5_000_000_000L, 320_000_000_000L);
 
-    /** @param isUrgent whether the current primary's node is being drained */
+    /** @param isUrgent whether the current primary's node is being drained or in maintenance */
     private record DesiredTransfer(PartitionInfo partition, NodeId target, boolean isUrgent) {}
 
     private record Attempt(NodeId target, long sinceNanos) {}
@@ -169,8 +169,8 @@ final class PrimaryTransfers {
     }
 
     /**
-     * The voter that should be primary: the first in the order of preference that is healthy, is not on a draining
-     * node, and is not being moved away. Voters whose search indexes are ready come first, and then those in the
+     * The voter that should be primary: the first in the order of preference that is healthy, is not on a node that sheds
+     * its primaries, and is not being moved away. Voters whose search indexes are ready come first, and then those in the
      * table's primary zones and voter zones.
      */
     private static Optional<NodeId> best(PartitionInfo partition, @Nullable Move move, ReconcileContext now) {
@@ -184,6 +184,6 @@ final class PrimaryTransfers {
     }
 
     private static boolean isLeaving(Topology topology, NodeId node) {
-        return topology.node(node).filter(NodeInfo::draining).isPresent();
+        return topology.node(node).filter(NodeInfo::shedsPrimaries).isPresent();
     }
 }

@@ -3,6 +3,7 @@ package io.aitta.topology.reconciler;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.raft.Term;
@@ -134,7 +135,7 @@ public final class Reconciler {
      * @param usage disk usage and traffic, which must have been measured after the last move ended
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
-     * @param wallMillis Unix time in milliseconds, for display only
+     * @param wallMillis Unix time in milliseconds, for display and for the end of maintenance
      */
     public Actions decide(
             Topology topology,
@@ -158,13 +159,14 @@ public final class Reconciler {
             writeAtNanos = nowNanos + EpochPacing.intervalNanos(topology);
         }
         Set<PartitionId> watch = watch(topology);
+        long wakeAt = Math.min(wakeAt(topology, !watch.isEmpty(), nowNanos), expiryAt(topology, nowNanos, wallMillis));
         return new Actions(
                 writes,
                 commands.take(nowNanos),
                 watch,
                 backlog.size(),
                 backlog.shortages(),
-                Math.min(wakeAt(topology, !watch.isEmpty(), nowNanos), mayWrite ? Long.MAX_VALUE : writeAtNanos));
+                Math.min(wakeAt, mayWrite ? Long.MAX_VALUE : writeAtNanos));
     }
 
     /** The commands for the topology that are due. Some are returned only once, so the caller must not drop them. */
@@ -190,6 +192,9 @@ public final class Reconciler {
         writes.addAll(manualSplitsForIndexes(topology, up, usage.indexes()));
         writes.addAll(forBalance(topology, up, splits));
         writes.addAll(removals(topology, up));
+        if (firstExpiryMillis(topology) <= wallMillis) {
+            writes.add(new TopologyCommand.ExpireMaintenance(wallMillis));
+        }
         last = Optional.of(topology);
         returnedNodes.clear();
         return writes;
@@ -347,6 +352,24 @@ public final class Reconciler {
                                 .build(),
                         up))
                 .toList();
+    }
+
+    /** The Unix time at which the next maintenance ends; {@link Long#MAX_VALUE} if no node is in maintenance. */
+    private static long firstExpiryMillis(Topology topology) {
+        return topology.nodes().stream()
+                .flatMap(node -> node.maintenance().stream())
+                .mapToLong(Maintenance::getEndMillis)
+                .min()
+                .orElse(Long.MAX_VALUE);
+    }
+
+    /** When to look at the end of maintenance again: at least once a minute, because the wall clock may be adjusted. */
+    private static long expiryAt(Topology topology, long nowNanos, long wallMillis) {
+        long endMillis = firstExpiryMillis(topology);
+        if (endMillis == Long.MAX_VALUE) {
+            return Long.MAX_VALUE;
+        }
+        return nowNanos + Math.max(POLL_NANOS, Math.min(endMillis - wallMillis, 60_000) * 1_000_000);
     }
 
     private Set<PartitionId> watch(Topology topology) {

@@ -32,6 +32,7 @@ public final class AdminRules {
     private AdminRules() {
         TableRules.addTo(this);
         NodeRules.addTo(this);
+        MaintenanceRules.addTo(this);
         UserRules.addTo(this);
         MoveRules.addTo(this);
         SplitRules.addTo(this);

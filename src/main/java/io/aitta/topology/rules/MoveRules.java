@@ -11,6 +11,7 @@ import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.topology.Move;
 import io.aitta.topology.Moves;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Preference;
@@ -32,6 +33,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Rules for the beginning, the progress and the end of moves. An admin command that breaks them is rejected. A planned
@@ -121,7 +123,7 @@ final class MoveRules {
         checkNodes(partition, from, to);
         to.ifPresent(node -> {
             Validation.requireUp(node, now.up());
-            Validation.requireNotDraining(Validation.node(topology, node));
+            checkTarget(Validation.node(topology, node));
         });
         // A replica that moves keeps its role.
         var role = to.isPresent() && from.isPresent()
@@ -131,6 +133,7 @@ final class MoveRules {
         checkNumber(partition, move);
         checkZone(topology, move);
         checkQuorum(partition, move, now.up());
+        checkQuorumInMaintenance(topology, partition, move, now.up());
 
         var next = topology.toBuilder();
         Move begun = begin(next, move, now.nowMillis());
@@ -144,6 +147,11 @@ final class MoveRules {
             setReplicasWanted(next, partition.id(), after == table.replicas() ? 0 : after);
         }
         return next;
+    }
+
+    private static void checkTarget(NodeInfo node) {
+        Validation.requireNotDraining(node);
+        Validation.requireNotInMaintenance(node);
     }
 
     private static void checkNodes(PartitionInfo partition, Optional<NodeId> from, Optional<NodeId> to) {
@@ -204,6 +212,42 @@ final class MoveRules {
                 ErrorReason.QUORUM_AT_RISK,
                 name + " would depend on nodes that are down: " + countIn(after, up) + " of " + after.size()
                         + " voters would be up, no majority; bring one back first, or remove one that is down");
+    }
+
+    /** Rejects the removal of a voter that the majority needs when the nodes in maintenance stop. */
+    private static void checkQuorumInMaintenance(
+            Topology topology, PartitionInfo partition, PlannedMove move, Set<NodeId> up) {
+        var after = new HashSet<>(partition.voters());
+        if (move.to().isPresent() || !after.remove(move.from().orElseThrow())) {
+            return;
+        }
+        var staying = new HashSet<>(up);
+        staying.removeIf(
+                node -> topology.node(node).filter(NodeInfo::inMaintenance).isPresent());
+        Validation.rejectIf(
+                !isMajority(after, staying),
+                ErrorReason.QUORUM_AT_RISK,
+                Validation.name(partition.id()) + " would depend on nodes that are in maintenance; wait until their"
+                        + " maintenance is over");
+    }
+
+    /**
+     * The sets of voters that a partition's Raft group may have, whichever steps of its move the group has taken.
+     *
+     * @param move null if no move is in progress
+     */
+    static List<Set<NodeId>> possibleVoters(PartitionInfo partition, @Nullable Move move) {
+        Set<NodeId> before = new HashSet<>(partition.voters());
+        if (move == null) {
+            return List.of(before);
+        }
+        Set<NodeId> promoted = new HashSet<>(before);
+        move.to().filter(to -> move.role() == ReplicaInfo.Role.VOTER).ifPresent(promoted::add);
+        Set<NodeId> done = new HashSet<>(promoted);
+        move.from().ifPresent(done::remove);
+        Set<NodeId> rolledBack = new HashSet<>(before);
+        move.to().filter(to -> move.cancelling()).ifPresent(rolledBack::remove);
+        return List.of(before, promoted, done, rolledBack);
     }
 
     static boolean isMajority(Collection<NodeId> voters, Set<NodeId> up) {
@@ -272,7 +316,7 @@ final class MoveRules {
         try {
             PartitionInfo partition = Validation.partition(topology, move.partition());
             checkNumber(partition, move);
-            move.to().ifPresent(to -> Validation.requireNotDraining(Validation.node(topology, to)));
+            move.to().ifPresent(to -> checkTarget(Validation.node(topology, to)));
             return move.fits(partition) && !move.from().equals(move.to()) && votersAfter(partition, move) > 0;
         } catch (Validation.Rejected unfit) {
             return false;

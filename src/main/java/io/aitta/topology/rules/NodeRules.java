@@ -36,7 +36,7 @@ final class NodeRules {
     }
 
     static TopologyBuilder register(Topology topology, TopologyCommand.RegisterNode register) {
-        NodeInfo node = register.node();
+        NodeInfo node = register.node().withMaintenance(Optional.empty());
         node.release().problemWith("the cluster", topology.clusterVersion()).ifPresent(problem -> {
             throw new Validation.Rejected(ErrorReason.UNSUPPORTED_VERSION, problem);
         });
@@ -74,6 +74,9 @@ final class NodeRules {
             next.put(changed).describe("node %s is back with its former data directory", node.id());
         } else if (!changed.withRelease(known.release()).equals(known)) {
             next.put(changed).describe("node %s changed its address, zone or weight", Descriptions.of(changed));
+        }
+        if (MaintenanceRules.hasRestarted(known, register.node())) {
+            MaintenanceRules.end(next, changed, "with its restart");
         }
         return withBalance(topology, next, known.hasLostDisk() || affectsBalance(known, changed));
     }
@@ -132,6 +135,7 @@ final class NodeRules {
         NodeInfo node = Validation.node(topology, replacement);
         Validation.requireUp(replacement, up);
         Validation.requireNotDraining(node);
+        Validation.requireNotInMaintenance(node);
         Validation.rejectIf(
                 node.weight() == 0,
                 ErrorReason.NOT_ENOUGH_NODES,

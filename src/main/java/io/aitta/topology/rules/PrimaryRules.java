@@ -16,7 +16,6 @@ import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -69,6 +68,7 @@ final class PrimaryRules {
         PartitionInfo partition = Validation.partition(topology, transfer.getTable(), transfer.getPartition());
         var next = prefer(topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), node))));
         Validation.requireUp(node, now.up());
+        Validation.requireNotInMaintenance(Validation.node(topology, node));
         var rank = topology.electionRank(partition);
         NodeId preferred = topology.preferredPrimaryOf(partition);
         Validation.rejectIf(
@@ -160,17 +160,7 @@ final class PrimaryRules {
 
     /** Whether a majority of the voters is up, whichever steps of the move in progress the Raft group has taken. */
     private static boolean isMajorityUp(PartitionInfo partition, @Nullable Move move, Set<NodeId> up) {
-        if (move == null) {
-            return MoveRules.isMajority(partition.voters(), up);
-        }
-        var before = new HashSet<>(partition.voters());
-        var promoted = new HashSet<>(before);
-        move.to().filter(to -> move.role() == ReplicaInfo.Role.VOTER).ifPresent(promoted::add);
-        var done = new HashSet<>(promoted);
-        move.from().ifPresent(done::remove);
-        var rolledBack = new HashSet<>(before);
-        move.to().filter(to -> move.cancelling()).ifPresent(rolledBack::remove);
-        return Stream.of(before, promoted, done, rolledBack).allMatch(voters -> MoveRules.isMajority(voters, up));
+        return MoveRules.possibleVoters(partition, move).stream().allMatch(voters -> MoveRules.isMajority(voters, up));
     }
 
     private static Optional<NodeId> namedSurvivor(Topology topology, RecoverPartitionRequest recover) {

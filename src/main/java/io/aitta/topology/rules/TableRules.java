@@ -69,7 +69,11 @@ final class TableRules {
         // nodes for them.
         int placed = create.hasReplicas() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
         checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
-        checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
+        checkNodes(
+                topology,
+                name,
+                placed,
+                usable.stream().map(Placement.Candidate::id).toList());
 
         var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
 
@@ -253,7 +257,7 @@ final class TableRules {
                     .filter(usable(now.up()))
                     .map(NodeInfo::id)
                     .toList();
-            checkNodes(set.getTable(), set.getReplicas(), nodes);
+            checkNodes(topology, set.getTable(), set.getReplicas(), nodes);
             checkLimits(topology, table.withReplicas(set.getReplicas()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
@@ -319,13 +323,15 @@ final class TableRules {
                         + TopologyState.MAX_REPLICAS + more);
     }
 
-    private static void checkNodes(String table, int replicas, List<NodeId> usable) {
+    private static void checkNodes(Topology topology, String table, int replicas, List<NodeId> usable) {
+        boolean isAnyInMaintenance = topology.nodes().stream().anyMatch(NodeInfo::inMaintenance);
         Validation.rejectIf(
                 usable.size() < replicas,
                 ErrorReason.NOT_ENOUGH_NODES,
                 "table '" + table + "' needs " + replicas + " node(s) for " + replicas + " replica(s); up, not being"
                         + " drained and with a weight above 0: "
                         + (usable.isEmpty() ? "none" : usable.size() + " (" + Validation.names(usable) + ")")
+                        + (isAnyInMaintenance ? "; nodes in maintenance do not count" : "")
                         + "; start more nodes or ask for fewer replicas");
     }
 
@@ -342,11 +348,12 @@ final class TableRules {
     // ---- balancing ----------------------------------------------------------------------------------------------
 
     /**
-     * Whether a node that should carry replicas is unreachable. A table that is created now must be balanced when it is
+     * Whether a node that should carry replicas is unreachable or in maintenance. A table that is created now must be balanced when it is
      * back.
      */
     private static boolean isAnyCarrierDown(Topology topology, Set<NodeId> up) {
-        return topology.nodes().stream().anyMatch(node -> node.takesReplicas() && !up.contains(node.id()));
+        return topology.nodes().stream()
+                .anyMatch(node -> node.takesReplicas() && !usable(up).test(node));
     }
 
     private static TopologyBuilder rebalance(Topology topology, RebalanceRequest rebalance) {
@@ -393,7 +400,7 @@ final class TableRules {
     // ---- nodes for tables ---------------------------------------------------------------------------------------
 
     static Predicate<NodeInfo> usable(Set<NodeId> up) {
-        return node -> up.contains(node.id()) && node.takesReplicas();
+        return node -> up.contains(node.id()) && node.takesReplicas() && !node.inMaintenance();
     }
 
     /** The nodes that can take a new replica now. */

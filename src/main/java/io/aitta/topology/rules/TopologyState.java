@@ -37,6 +37,7 @@ public final class TopologyState {
     static {
         rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
         rule(TopologyCommand.RegisterNode.class, NodeRules::register);
+        rule(TopologyCommand.ExpireMaintenance.class, MaintenanceRules::expire);
         rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
         rule(TopologyCommand.BeginSplits.class, SplitRules::begin);
         rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));

@@ -231,6 +231,14 @@ final class Validation {
                 "node " + node + " cannot be reached now; start it first, or choose another one");
     }
 
+    static void requireNotInMaintenance(NodeInfo node) {
+        rejectIf(
+                node.inMaintenance(),
+                ErrorReason.NODE_NOT_UP,
+                "node " + node.id() + " is in maintenance; choose another one, or run 'aitta node end-maintenance "
+                        + node.id() + "' first");
+    }
+
     static void requireNotDraining(NodeInfo node) {
         rejectIf(
                 node.hasLostDisk(),

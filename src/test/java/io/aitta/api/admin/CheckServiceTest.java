@@ -23,6 +23,7 @@ import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.raft.GroupStatus;
@@ -136,6 +137,20 @@ class CheckServiceTest {
         assertThat(beforeRestart()).isEmpty();
         planAge = 1;
         assertThat(beforeRestart()).singleElement().asString().contains("has not planned the moves for epoch");
+    }
+
+    @Test
+    void maintenanceIsPlannedUntilAMajorityDependsOnIt() {
+        var planned = Optional.of(Maintenance.newBuilder().setEndMillis(60_000).build());
+        var node = view.current().node(new NodeId("n001")).orElseThrow();
+        view = TestViews.of(
+                view.current().toBuilder().put(node.withMaintenance(planned)).preview());
+        // No primary reports on its group here, so no other voter is known to have caught up.
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .extracting(finding -> finding.getSeverity() + " " + finding.getMessage())
+                .satisfiesExactly(
+                        risk -> assertThat(risk).contains("DEGRADED a majority depends on nodes in maintenance"),
+                        absence -> assertThat(absence).contains("HEALTHY node n001 is running, and in maintenance"));
     }
 
     @Test

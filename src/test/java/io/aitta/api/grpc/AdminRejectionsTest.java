@@ -16,6 +16,8 @@ import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.BeginMaintenanceRequest;
+import io.aitta.proto.v1.CanStopRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CreateUserRequest;
@@ -23,6 +25,7 @@ import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
+import io.aitta.proto.v1.EndMaintenanceRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
@@ -118,6 +121,9 @@ class AdminRejectionsTest {
                         "replacement",
                         "name another one"),
                 no(FinalizeUpgradeRequest.newBuilder(), "BAD_OPTION", "cluster_version", "0 is not a cluster version"),
+                no(CanStopRequest.newBuilder(), "BAD_OPTION", "nodes", "name either nodes or a zone"),
+                no(BeginMaintenanceRequest.newBuilder(), "UPGRADE_NOT_FINALIZED", "node maintenance", "version 6"),
+                no(EndMaintenanceRequest.newBuilder(), "UPGRADE_NOT_FINALIZED", "node end-maintenance", "version 6"),
                 no(UndrainNodeRequest.newBuilder(), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(RemoveNodeRequest.newBuilder().setForce(true), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(

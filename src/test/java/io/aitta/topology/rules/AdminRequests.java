@@ -2,12 +2,15 @@ package io.aitta.topology.rules;
 
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
+import io.aitta.proto.record.v1.MaintenanceCommand;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.BeginMaintenanceRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.EndMaintenanceRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MoveToRegionRequest;
@@ -25,6 +28,9 @@ import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
+import io.aitta.topology.Topology;
+import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -85,6 +91,22 @@ public final class AdminRequests {
 
     public static UndrainNodeRequest undrainNode(NodeId node) {
         return UndrainNodeRequest.newBuilder().setNode(node.value()).build();
+    }
+
+    /** @param checked the topology for which no obstacle was found in the replicas' live state */
+    public static MaintenanceCommand beginMaintenance(
+            Topology checked, Collection<NodeId> nodes, Duration duration, boolean untilRestart) {
+        return MaintenanceCommand.newBuilder()
+                .setCheckedEpoch(checked.epoch().value())
+                .setRequest(BeginMaintenanceRequest.newBuilder()
+                        .addAllNodes(nodes.stream().map(NodeId::value).toList())
+                        .setDurationMillis(duration.toMillis())
+                        .setUntilRestart(untilRestart))
+                .build();
+    }
+
+    public static EndMaintenanceRequest endMaintenance(NodeId node) {
+        return EndMaintenanceRequest.newBuilder().addNodes(node.value()).build();
     }
 
     public static RemoveNodeRequest removeNode(NodeId node, boolean force) {

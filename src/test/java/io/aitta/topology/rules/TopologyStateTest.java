@@ -15,6 +15,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.MaintenanceCommand;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -337,7 +338,8 @@ class TopologyStateTest {
         assertThat(AdminRules.types())
                 // The service Loads sends this command.
                 .filteredOn(type -> type != LoadCommand.class)
-                .extracting(Class::getSimpleName)
+                // The node that gets this request wraps it.
+                .extracting(type -> type == MaintenanceCommand.class ? "BeginMaintenanceRequest" : type.getSimpleName())
                 .containsExactlyInAnyOrderElementsOf(
                         AdminProto.getDescriptor().getServices().get(0).getMethods().stream()
                                 .filter(method ->

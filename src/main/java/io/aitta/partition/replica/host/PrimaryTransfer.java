@@ -75,7 +75,7 @@ public final class PrimaryTransfer {
                 .filter(node -> !node.equals(primary) && health.isConnected(node, id) && !health.isStopping(node))
                 .sorted(Comparator.comparing((NodeId node) -> !health.isHealthy(node))
                         .thenComparing(node -> topology.node(node)
-                                .filter(known -> known.draining())
+                                .filter(known -> known.shedsPrimaries())
                                 .isPresent())
                         .thenComparing(node -> preferred.contains(node) ? preferred.indexOf(node) : preferred.size()))
                 .toList();

@@ -317,11 +317,11 @@ public final class Restore {
                 options.scope(),
                 tables.stream().map(RestoredTable::name).toList());
         for (var script : data.scripts()) {
-            checkStopped();
+            canStopped();
             target.storeScript(script);
         }
         // Restore the users last, so that applications are kept out until their data is there.
-        var users = new UserRestore(target, warnings::add, this::checkStopped);
+        var users = new UserRestore(target, warnings::add, this::canStopped);
         users.restore(data.users(), manifest.clusterId());
         if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
             omissions.ofUsers(data.users());
@@ -338,10 +338,10 @@ public final class Restore {
 
     private void show(Phase phase, long done, long total) {
         meter.show(phase, done, total);
-        checkStopped();
+        canStopped();
     }
 
-    private void checkStopped() {
+    private void canStopped() {
         if (stopped) {
             throw new BackupException("the restore was stopped");
         }

@@ -79,7 +79,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
                 throw new BackupException("it was deleted, and a new copy would be of a later time. Start the export"
                         + " again with --overwrite, and without --resume");
             }
-            Manifest backup = existing.isPresent() ? existing.get() : copy(repository, progress -> pump.checkStopped());
+            Manifest backup = existing.isPresent() ? existing.get() : copy(repository, progress -> pump.canStopped());
             var stored = backup.tables().get(0);
             while (done < stored.files().size()) {
                 write(
@@ -134,7 +134,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
     private void write(BackupRepository repository, BackupFile file, Pump<Object> pump) throws IOException {
         long startMillis = source.now().toEpochMilli();
         long startNanos = source.nanoTime();
-        var rows = rowsOf(repository, file, bytes -> pump.checkStopped());
+        var rows = rowsOf(repository, file, bytes -> pump.canStopped());
         // The time is read once for each key, so that a collection cannot expire between two of its rows.
         var current = new Object() {
             ByteString key = ByteString.EMPTY;

@@ -10,15 +10,15 @@ import java.util.function.Consumer;
 final class UserRestore {
     private final RestoreTarget target;
     private final Consumer<String> warnings;
-    private final Runnable checkStopped;
+    private final Runnable canStopped;
     private int wanted;
     private int restored;
 
-    /** @param checkStopped is called before each user, and may throw to abort */
-    UserRestore(RestoreTarget target, Consumer<String> warnings, Runnable checkStopped) {
+    /** @param canStopped is called before each user, and may throw to abort */
+    UserRestore(RestoreTarget target, Consumer<String> warnings, Runnable canStopped) {
         this.target = target;
         this.warnings = warnings;
-        this.checkStopped = checkStopped;
+        this.canStopped = canStopped;
     }
 
     /** @param fromCluster the id of the cluster that was backed up */
@@ -29,7 +29,7 @@ final class UserRestore {
         }
         wanted = users.size();
         for (User user : users) {
-            checkStopped.run();
+            canStopped.run();
             try {
                 create(user);
             } catch (AittaException.Rejected rejected) {

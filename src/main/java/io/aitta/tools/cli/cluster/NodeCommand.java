@@ -23,7 +23,10 @@ import picocli.CommandLine.Mixin;
             NodeCommand.DescribeCommand.class,
             DrainCommands.NodeDrainCommand.class,
             DrainCommands.NodeReplaceCommand.class,
-            NodeRemoveCommand.class
+            NodeRemoveCommand.class,
+            MaintenanceCommands.CanStopCommand.class,
+            MaintenanceCommands.BeginCommand.class,
+            MaintenanceCommands.EndCommand.class
         })
 final class NodeCommand extends CommandGroup {
     @Command(

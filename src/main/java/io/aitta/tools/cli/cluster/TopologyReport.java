@@ -21,6 +21,7 @@ import io.aitta.tools.cli.text.Durations;
 import io.aitta.tools.cli.text.Text;
 import io.aitta.tools.cli.text.TextTable;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -77,6 +78,10 @@ final class TopologyReport {
         }
         if (!node.getFault().isEmpty()) {
             return node.getFault().replace('_', ' ');
+        }
+        if (node.hasMaintenance()) {
+            return "maintenance until "
+                    + Instant.ofEpochSecond(node.getMaintenance().getEndMillis() / 1_000);
         }
         boolean drains = node.getDraining() && node.getState() != NodeState.NODE_STATE_DRAINING;
         String target = node.getReplacedBy().isEmpty() ? "" : "to " + node.getReplacedBy();

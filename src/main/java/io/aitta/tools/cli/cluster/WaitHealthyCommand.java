@@ -33,7 +33,7 @@ import picocli.CommandLine.Command;
             "This means that every partition has a primary and accepts writes, that no replica is "
                     + "missing, down, waiting for a snapshot or more than 1000 log entries behind (a learner: 10 s), "
                     + "and that no "
-                    + "replica is moving. No node may have a fault, such as a slow or full disk. A cluster of one node needs only "
+                    + "replica is moving. No node may be in maintenance, or have a fault such as a slow or full disk. A cluster of one node needs only "
                     + "one replica of each partition.",
             "Each region that should have learners must have a replica of every partition. Only a region that has had no "
                     + "node since a failover is not waited for; the output then names it instead of saying 'healthy'.",

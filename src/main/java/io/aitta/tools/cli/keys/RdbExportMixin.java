@@ -230,14 +230,14 @@ final class RdbExportMixin {
 
         @Override
         public void copying(String table, BackupProgress.State state) {
-            checkStopped();
+            canStopped();
             progress.update(
                     state.done(), state.total(), () -> line("1 of 2, reading", table, state.events(), state.bytes()));
         }
 
         @Override
         public void converting(String table, long done, long total) {
-            checkStopped();
+            canStopped();
             currentTable = table;
             progress.update(done, total, () -> line("2 of 2, writing", table, writtenKeys, writtenBytes));
         }
@@ -249,12 +249,12 @@ final class RdbExportMixin {
 
         @Override
         public void progressed(long keys, long bytes) {
-            checkStopped();
+            canStopped();
             writtenKeys = keys;
             writtenBytes = bytes;
         }
 
-        private void checkStopped() {
+        private void canStopped() {
             if (isStopped) {
                 throw CommandException.rejected("the export was stopped" + howToGoOn("--resume"));
             }

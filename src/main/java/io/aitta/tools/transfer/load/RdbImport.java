@@ -185,7 +185,7 @@ public final class RdbImport {
         }
 
         private void add(KeyLoad keys, Row row, long expiresAtMillis) {
-            tables.checkStopped();
+            tables.canStopped();
             tables.listener.working("reading the keys", readBytes + file.getCount(), totalBytes);
             if (isWithinKey) {
                 keys.add(row, expiresAtMillis)

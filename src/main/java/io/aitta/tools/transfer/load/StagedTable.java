@@ -98,7 +98,7 @@ final class StagedTable implements KeyLoad.Omissions {
         }
         if (!isForLoad && !options.skipsErrors()) {
             keys.rows(1, 0, this).write(SlotRange.ALL, (key, row) -> {
-                TableImport.checkStopped(isStopped);
+                TableImport.canStopped(isStopped);
                 listener.working("checking the keys", RowLayout.bucketOf(key), KeyHash.BUCKETS);
             });
         }
@@ -118,7 +118,7 @@ final class StagedTable implements KeyLoad.Omissions {
     /** Waits until the search indexes that the empty table had can be used again. */
     void awaitIndexes(BooleanSupplier isStopped) {
         table.awaitBuilt(indexes, share -> {
-            TableImport.checkStopped(isStopped);
+            TableImport.canStopped(isStopped);
             listener.working("building the search indexes", Math.round(share * 10_000), 10_000);
         });
     }

@@ -106,11 +106,11 @@ public final class TableImport implements AutoCloseable {
         isStopped = true;
     }
 
-    void checkStopped() {
-        checkStopped(() -> isStopped);
+    void canStopped() {
+        canStopped(() -> isStopped);
     }
 
-    static void checkStopped(BooleanSupplier isStopped) {
+    static void canStopped(BooleanSupplier isStopped) {
         if (isStopped.getAsBoolean()) {
             throw new LoadException("the import was stopped");
         }
@@ -254,7 +254,7 @@ public final class TableImport implements AutoCloseable {
                 (origin, row) -> requireNonNull(writers.get(origin.table())).write(origin, row),
                 progressFile.isPresent() ? checkpoint(progressFile.get(), what) : Checkpoint.none(),
                 this::skips,
-                totals -> checkStopped());
+                totals -> canStopped());
         boolean isComplete = pump.run((from, into) -> {
             for (var table : tables) {
                 boolean isBegun = table.database == from.database() && from.cursor().length > 0;

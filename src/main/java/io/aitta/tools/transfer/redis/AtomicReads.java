@@ -48,16 +48,16 @@ final class AtomicReads {
 
     private final RedisSource redis;
     private final Path directory;
-    private final Runnable checkStopped;
+    private final Runnable canStopped;
 
     /**
      * @param directory holds one large key at a time
-     * @param checkStopped may throw to abort a read
+     * @param canStopped may throw to abort a read
      */
-    AtomicReads(RedisSource redis, Path directory, Runnable checkStopped) {
+    AtomicReads(RedisSource redis, Path directory, Runnable canStopped) {
         this.redis = redis;
         this.directory = directory;
-        this.checkStopped = checkStopped;
+        this.canStopped = canStopped;
     }
 
     /** The names of the collections that are small enough for DUMP. */
@@ -167,7 +167,7 @@ final class AtomicReads {
                 type = RedisSource.typeOf(key).orElse(null);
                 areGroupsUnchanged = type == null
                         || readPages(key, type, element -> {
-                            checkStopped.run();
+                            canStopped.run();
                             elements.add(element);
                         });
             } catch (JedisDataException e) {

@@ -93,10 +93,10 @@ final class ExportProgress {
 
     void pause(Duration time) {
         host.sleep(time);
-        checkStopped();
+        canStopped();
     }
 
-    void checkStopped() {
+    void canStopped() {
         if (stopped || Thread.currentThread().isInterrupted()) {
             throw new CancellationException();
         }
@@ -104,7 +104,7 @@ final class ExportProgress {
 
     /** The next record of a stream, unless the export was stopped. */
     BackupRecord next(PartitionStream stream) {
-        checkStopped();
+        canStopped();
         return stream.next(PartitionRows.SILENCE).orElseThrow();
     }
 }

@@ -201,7 +201,7 @@ final class ExportSession implements Closeable {
 
         @Override
         public void compared(long count) throws IOException {
-            progress.checkStopped();
+            progress.canStopped();
             keys = count;
             if (progress.host.nanos() - followedNanos >= COMPARING_BETWEEN_PASSES.toNanos()) {
                 awaitFollower();

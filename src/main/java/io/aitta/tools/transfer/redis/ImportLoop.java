@@ -80,7 +80,7 @@ final class ImportLoop {
             state.saveIfChanged(isStopped.getAsBoolean());
             measureLag();
             target.followed(state.appliedChanges(), describe());
-            checkStopped();
+            canStopped();
             boolean isQuiet = finishes
                     && state.primaries.stream()
                             .allMatch(primary -> primary.hasReached(startNanos) && primary.haveWritersStopped());
@@ -90,7 +90,7 @@ final class ImportLoop {
         }
     }
 
-    private void checkStopped() {
+    private void canStopped() {
         if (isStopped.getAsBoolean()) {
             throw new CancellationException();
         }
@@ -178,7 +178,7 @@ final class ImportLoop {
     /** Schedules the next attempt to connect, or throws if there have been too many. */
     private void disconnect(FollowedPrimary primary, String cause) throws IOException {
         primary.close();
-        checkStopped();
+        canStopped();
         state.drain();
         String problem = primary.address() + ": " + cause;
         if (++primary.reconnects > RECONNECTS) {
@@ -354,13 +354,13 @@ final class ImportLoop {
         var snapshots = new Snapshots(host, address, state, state::addRow, bytes -> {
             String read = String.format(Locale.ROOT, "reading a new snapshot: %,d MiB", bytes >> 20);
             target.followed(state.appliedChanges(), read);
-            checkStopped();
+            canStopped();
         });
         try {
             snapshots.loadMissing(shards.all(), followed);
             failedLoads = 0;
         } catch (IOException e) {
-            checkStopped();
+            canStopped();
             String problem = "a new snapshot is not loaded: " + e.getMessage();
             if (++failedLoads == FAILED_LOADS) {
                 throw new TransferFailure(problem + "; remove the cause and continue with --resume");

@@ -117,7 +117,7 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
 
     private void read(int database, String from, Pump<Key> pump) throws IOException {
         redis.select(database);
-        var reads = new AtomicReads(redis, directory, pump::checkStopped);
+        var reads = new AtomicReads(redis, directory, pump::canStopped);
         String cursor = from;
         do {
             var page = redis.scan(cursor);

@@ -171,7 +171,7 @@ final class SnapshotCopier implements Closeable {
             return CompletableFuture.completedStage(true);
         };
         var pump = new Pump<PartitionRows.Key>(sink, Checkpoint.none(), failure -> false, totals -> {
-            progress.checkStopped();
+            progress.canStopped();
             if (!copy.state().hasAllSlots()) {
                 progress.listener.copied(copy.state().rows() + totals.rows(), progress.bytes() + totals.bytes());
             }

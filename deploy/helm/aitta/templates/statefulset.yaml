@@ -28,8 +28,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      # preStop waits at most 125 s; transferring primaries, draining requests and closing files take less than 60 s.
-      terminationGracePeriodSeconds: 200
+      # preStop waits at most 175 s; transferring primaries, draining requests and closing files take less than 60 s.
+      terminationGracePeriodSeconds: 250
       {{- include "aitta.pod" . | nindent 6 }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
@@ -103,10 +103,17 @@ spec:
             failureThreshold: 6
           lifecycle:
             preStop:
-              # Waits until the cluster is healthy, whoever stops the node. After 2 minutes the node is stopped in any
-              # case. In the pause of 5 s, clients learn that the Service no longer has this pod.
+              # Waits until the cluster is healthy, whoever stops the node, and announces the node's absence. The node is
+              # stopped even if either step fails, as the second does before the upgrade from 0.5.0 is finalized. In the
+              # pause of 5 s, clients learn that the Service no longer has this pod.
               exec:
-                command: [/bin/sh, -c, "aitta wait-healthy --timeout 2m; sleep 5"]
+                command:
+                  - /bin/sh
+                  - -c
+                  - >-
+                    aitta wait-healthy --timeout 2m;
+                    aitta node maintenance "$POD_NAME" --for 15m --until-restart --allow-downtime --within 20s;
+                    sleep 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/aitta}

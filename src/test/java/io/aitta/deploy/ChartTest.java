@@ -188,15 +188,18 @@ class ChartTest {
                             .isGreaterThan(checks.getDuration("check-timeout"));
                 });
 
+        String absence = "--for 15m --until-restart --allow-downtime --within 20s";
         assertThat(texts(container.at("/lifecycle/preStop/exec/command")))
-                .endsWith("aitta wait-healthy --timeout 2m; sleep 5");
+                .endsWith("aitta wait-healthy --timeout 2m; aitta node maintenance \"$POD_NAME\" " + absence
+                        + "; sleep 5");
+        StartCommands.check(List.of(("node maintenance aitta-0 " + absence).split(" ")));
         StartCommands.check(List.of("wait-healthy", "--timeout", "2m"));
         var shutdown = settings.config().getConfig("pekko.coordinated-shutdown");
         Duration phases = shutdown.getDuration("phases.before-service-unbind.timeout")
                 .plus(shutdown.getDuration("phases.service-unbind.timeout"))
                 .plus(shutdown.getDuration("default-phase-timeout").multipliedBy(6));
         assertThat(objects.get(NODES).findValue("terminationGracePeriodSeconds").asLong())
-                .isGreaterThan(125 + phases.toSeconds());
+                .isGreaterThan(175 + phases.toSeconds());
     }
 
     @Test

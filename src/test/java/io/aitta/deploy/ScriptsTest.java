@@ -94,28 +94,64 @@ class ScriptsTest {
     }
 
     @Test
-    void aRollingRestartDefaultsToAllNodesThatWereNotRemoved() throws Exception {
-        var restarted = dir.resolve("restarted");
-        assertThat(rollingRestart(
-                        """
-                        NODE  STATE    ZONE     WEIGHT
-                        n1    up       default       1
-                        n2    down     default       1
-                        n3    removed  -             0
-                        n4    up       removed       1
-                        """,
-                        "echo {} >> " + restarted))
-                .as("%s", dir.resolve("output"))
-                .isZero();
-        assertThat(restarted).hasContent("n1\nn2\nn4");
+    void aRollingRestartOfVersion5TakesOneByOneTheNodesThatWereNotRemoved() throws Exception {
+        assertThat(rollingRestart(5, "echo {} >> " + dir.resolve("steps"))).isZero();
+        assertThat(dir.resolve("steps")).hasContent("n1\nn2\nn4\nn5\nn6");
     }
 
-    /** Runs rolling-restart with a fake {@code aitta} that reports a healthy cluster with these nodes. Returns the exit code. */
-    private int rollingRestart(String nodes, String restart) throws Exception {
-        var listing = Files.writeString(dir.resolve("nodes"), nodes);
+    @Test
+    void aRollingRestartTakesAWholeZoneOnlyIfItsMaintenanceIsGranted() throws Exception {
+        assertThat(rollingRestart(6, "echo restart >> " + dir.resolve("steps"))).isZero();
+        assertThat(dir.resolve("steps"))
+                .hasContent(
+                        """
+                        --within 5s n1 n5
+                        restart
+                        restart
+                        --within 5s n2 n6
+                        --allow-downtime --within 5m n2
+                        restart
+                        --allow-downtime --within 5m n6
+                        restart
+                        --allow-downtime --within 5m n4
+                        restart
+                        """);
+    }
+
+    @Test
+    void aRollingRestartStopsAfterTheZoneInWhichARestartFails() throws Exception {
+        assertThat(rollingRestart(6, "[ {} = n5 ]")).isEqualTo(3);
+        assertThat(dir.resolve("steps")).hasContent("--within 5s n1 n5");
+        assertThat(dir.resolve("output")).content().contains("the command that restarts n1 failed");
+    }
+
+    /**
+     * Runs rolling-restart with a fake {@code aitta} that reports a healthy cluster, in which zone b may not stop as a
+     * whole. The fake adds its requests for maintenance to the file "steps". Returns the exit code.
+     */
+    private int rollingRestart(int clusterVersion, String restart) throws Exception {
         var aitta = Files.writeString(
                 dir.resolve("aitta"),
-                "#!/bin/sh\ncase $1 in node) cat '" + listing + "' ;; wait-healthy) ;; *) exit 9 ;; esac\n");
+                """
+                #!/bin/sh
+                case $* in
+                'node list') cat <<END ;;
+                NODE  STATE    ZONE     WEIGHT
+                n1    up       a             1
+                n2    down     b             1
+                n3    removed  -             0
+                n4    up       removed       1
+                n5    up       a             1
+                n6    up       b             1
+                END
+                'node maintenance --for 30m --until-restart '*)
+                    shift 5 && echo "$*" >> '%s' && [ "$*" != '--within 5s n2 n6' ] ;;
+                '-o json upgrade status') echo '{"cluster_version":%d,"nodes":[{"max_cluster_version":6}]}' ;;
+                wait-healthy*) ;;
+                *) exit 9 ;;
+                esac
+                """
+                        .formatted(dir.resolve("steps"), clusterVersion));
         assertThat(aitta.toFile().setExecutable(true)).isTrue();
         var builder = new ProcessBuilder(
                         DeployFiles.DEPLOY.resolve("rolling-restart").toString(), "--restart", restart)

@@ -24,7 +24,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Upgrades a cluster to a {@link NextRelease} as docs/operating/upgrading.md says, while clients use it. */
+/**
+ * Upgrades a cluster to a {@link NextRelease} as docs/operating/upgrading.md says, and restarts another zone by zone,
+ * while clients use them.
+ */
 @Timeout(900)
 @Tag("timing")
 @Tag("forked")
@@ -73,16 +76,14 @@ class RollingUpgradeIT {
     }
 
     private void upgradeWithTheScript() throws Exception {
-        // This test restarts the nodes, instead of systemd.
-        String restart = "touch " + dir + "/{}.please; until [ -e " + dir + "/{}.done ]; do sleep 0.1; done";
-        var script = script("--endpoints", cluster.endpoints(), "--restart", restart);
+        var script = script("--endpoints", cluster.endpoints(), "--one-by-one", "--restart", restartByThisTest());
         try {
             for (var node : cluster.nodes()) {
-                Await.until(
-                        () -> node + " is to be restarted: " + output(),
-                        LIMIT,
-                        () -> Files.exists(dir.resolve(node.id + ".please")));
+                awaitTurnOf(node);
                 if (node == cluster.node(3)) {
+                    // The checks need n3 as a primary. The script then restarts a node without maintenance, as it does
+                    // in the upgrade from 0.5.0.
+                    run("node end-maintenance n3");
                     theReleasesAreMixed();
                 }
                 stop(node);
@@ -95,6 +96,79 @@ class RollingUpgradeIT {
             script.destroy();
         }
         stage.say("upgraded");
+    }
+
+    /** A restart command that leaves the work to this test, instead of systemd. */
+    private String restartByThisTest() {
+        return "touch " + dir + "/{}.please; until [ -e " + dir + "/{}.done ]; do sleep 0.1; done";
+    }
+
+    private void awaitTurnOf(ClusterNode node) {
+        Await.until(
+                () -> node + " is to be restarted: " + output(),
+                LIMIT,
+                () -> Files.exists(dir.resolve(node.id + ".please")));
+    }
+
+    @Test
+    void sixNodesRestartZoneByZoneWithoutAFailedRequestOrASnapshot() throws Exception {
+        cluster = stage.cluster(Cluster.Plan.of(6));
+        cluster.nodes().forEach(this::beginInZone);
+        cluster.awaitWhole();
+        shell = new Shell(cluster.endpoints());
+        run("table create load --partitions 4 --replicas 3");
+        run("wait-healthy");
+        String moves = run("migrations --all");
+        try (var clients = Load.on(cluster, "load", stage.random(), DEADLINE)) {
+            load = clients;
+            var script = script("--endpoints", cluster.endpoints(), "--restart", restartByThisTest());
+            try {
+                for (int first = 1; first <= 3; first++) {
+                    restartTogether(List.of(cluster.node(first), cluster.node(first + 3)), cluster.node(first % 3 + 1));
+                }
+                assertThat(script.waitFor()).as(output()).isZero();
+            } finally {
+                script.descendants().forEach(ProcessHandle::destroy);
+                script.destroy();
+            }
+            load.awaitProgress();
+            stage.say("%s", load.summary());
+            assertAll(load::verify, () -> assertThat(load.failures()).isEmpty());
+        }
+        // Each counter has begun at its node's restart.
+        assertThat(cluster.nodes()).allMatch(node -> node.metric("aitta_snapshots_installed_total") == 0);
+        assertThat(run("migrations --all").lines()).hasSameSizeAs(moves.lines().toList());
+    }
+
+    private void beginInZone(ClusterNode node) {
+        cluster.begin(
+                node, cluster.nodes(), "aitta.node.zone=z" + cluster.nodes().indexOf(node) % 3);
+    }
+
+    private void restartTogether(List<ClusterNode> zone, ClusterNode other) throws IOException {
+        zone.forEach(this::awaitTurnOf);
+        Await.until("the primaries have left", LIMIT, () -> zone.stream().allMatch(n -> cluster.primariesOn(n) == 0));
+        zone.forEach(ClusterNode::requestStop);
+        zone.forEach(cluster::stop);
+        load.awaitProgress();
+
+        var second = shell.runLine(
+                "node maintenance --for 1m --zone z" + cluster.nodes().indexOf(other));
+        assertThat(second.status()).as(second.err()).isEqualTo(1);
+        assertThat(second.err()).contains("is in maintenance");
+        Await.pollingSlowly(() -> "the absence counts as planned: " + shell.runLine("check"), LIMIT, () -> {
+            var check = shell.runLine("check");
+            return check.status() == 0 && check.out().contains("is away, and in maintenance until");
+        });
+        String series = "aitta_node_in_maintenance{node=\"" + zone.get(0).id + "\"} 1";
+        assertThat(cluster.nodes())
+                .filteredOn(ClusterNode::isAlive)
+                .anyMatch(node -> node.get("/metrics").orElseThrow().body().contains(series));
+
+        for (var node : zone) {
+            beginInZone(node);
+            Files.createFile(dir.resolve(node.id + ".done"));
+        }
     }
 
     /** Only n3 runs this release. */
@@ -194,12 +268,17 @@ class RollingUpgradeIT {
 
     private void stop(ClusterNode node) {
         load.beBusy(Duration.ofSeconds(2));
+        // The primaries of a node in maintenance have left already.
+        boolean isInMaintenance = cluster.topology().getNodesList().stream()
+                .anyMatch(known -> known.getId().equals(node.id) && known.hasMaintenance());
         int loggedBefore = node.log().length();
         long begin = System.nanoTime();
         cluster.stop(node);
         Timing.check(stage, "the stop", Duration.ofNanos(System.nanoTime() - begin), Duration.ofSeconds(15));
-        assertThat(node.log().substring(loggedBefore))
-                .contains("Node " + node.id + " has transferred all its primaries.");
+        if (!isInMaintenance) {
+            assertThat(node.log().substring(loggedBefore))
+                    .contains("Node " + node.id + " has transferred all its primaries.");
+        }
         Await.until(() -> "no primary is on " + node, LIMIT, () -> cluster.primariesOn(node) == 0);
         load.awaitProgress();
     }

@@ -30,6 +30,7 @@ final class NodeUptimes {
      */
     Set<NodeId> update(Topology topology, Set<NodeId> reachable, Set<NodeId> unhealthy, long now, long lostAfterNanos) {
         nowNanos = now;
+        var wasInMaintenance = Set.copyOf(inMaintenance);
         inMaintenance.clear();
         var present = new HashSet<NodeId>();
         var gone = new HashSet<NodeId>();
@@ -52,6 +53,10 @@ final class NodeUptimes {
             }
             if (node.inMaintenance()) {
                 inMaintenance.add(id);
+            } else if (wasInMaintenance.contains(id)) {
+                // Restart the timer. The restart of a node can end its maintenance before the node counts as up, and
+                // all its replicas would then be rebuilt elsewhere.
+                unreachableSince.replace(id, now);
             }
             if (node.lost() || !node.inMaintenance() && unreachableFor(id) >= lostAfterNanos) {
                 gone.add(id);

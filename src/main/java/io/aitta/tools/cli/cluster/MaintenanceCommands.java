@@ -199,8 +199,8 @@ final class MaintenanceCommands {
             name = "end-maintenance",
             description = {
                 "Ends the maintenance of nodes before its time is over.",
-                "A node that is up gets its primaries back. The replicas of a node that has been down for longer than "
-                        + "repair-after are rebuilt elsewhere at once."
+                "A node that is up gets its primaries back. If a node is still down, its replicas are rebuilt elsewhere "
+                        + "after repair-after, which counts from now."
             },
             footer = {"  aitta node end-maintenance n2", "  aitta node end-maintenance --zone a"})
     @JsonResponse(ChangeResponse.class)

@@ -161,6 +161,19 @@ final class MeasuredCluster {
         node.hear(topology());
     }
 
+    /** Like {@link #start}, but returns at once. */
+    void startInBackground(SimNode node, long replayNanos, Runnable whenReplayed) {
+        node.restart();
+        var replicas = List.copyOf(node.members().values());
+        replicas.forEach(SimMember::stop);
+        health.started(node);
+        world.time.after(replayNanos, () -> {
+            replicas.forEach(SimMember::start);
+            node.hear(topology());
+            whenReplayed.run();
+        });
+    }
+
     // ---- time ---------------------------------------------------------------------------------------------------
 
     void pass(long nanos) {

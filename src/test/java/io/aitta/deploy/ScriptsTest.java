@@ -144,9 +144,9 @@ class ScriptsTest {
                 n5    up       a             1
                 n6    up       b             1
                 END
-                'node maintenance --for 30m --until-restart '*)
-                    shift 5 && echo "$*" >> '%s' && [ "$*" != '--within 5s n2 n6' ] ;;
-                '-o json upgrade status') echo '{"cluster_version":%d,"nodes":[{"max_cluster_version":6}]}' ;;
+                'node maintenance --timeout 1m --for 30m --until-restart '*)
+                    shift 7 && echo "$*" >> '%s' && [ "$*" != '--within 5s n2 n6' ] ;;
+                '-o json upgrade status '*) echo '{"cluster_version":%d,"nodes":[{"max_cluster_version":6}]}' ;;
                 wait-healthy*) ;;
                 *) exit 9 ;;
                 esac

@@ -153,7 +153,7 @@ class RollingUpgradeIT {
         load.awaitProgress();
 
         var second = shell.runLine(
-                "node maintenance --for 1m --zone z" + cluster.nodes().indexOf(other));
+                "--timeout 2m node maintenance --for 1m --zone z" + cluster.nodes().indexOf(other));
         assertThat(second.status()).as(second.err()).isEqualTo(1);
         assertThat(second.err()).contains("is in maintenance");
         Await.pollingSlowly(() -> "the absence counts as planned: " + shell.runLine("check"), LIMIT, () -> {

@@ -17,19 +17,33 @@ import java.util.Set;
  * @param withIdleCore the nodes with enough idle CPU to run another busy partition
  * @param straddling by partition, the fraction of its table's requests that has keys in both of its halves and nowhere
  *     else. These requests would cross partitions after its split. Partitions without such requests are missing
+ * @param nodes the capacity of the nodes. A node is missing until it has measured its CPU time for long enough, and if it
+ *     runs release 0.5.0
  */
 public record ClusterUsage(
         DiskCapacity disks,
         Map<PartitionId, PartitionUsage> partitions,
         Set<NodeId> withIdleCore,
         Map<PartitionId, Double> straddling,
-        IndexReadiness indexes) {
+        IndexReadiness indexes,
+        Map<NodeId, NodeUsage> nodes) {
     public static final ClusterUsage UNKNOWN = new ClusterUsage(DiskCapacity.UNLIMITED, Map.of(), Set.of());
 
     public ClusterUsage {
         partitions = Map.copyOf(partitions);
         withIdleCore = Set.copyOf(withIdleCore);
         straddling = Map.copyOf(straddling);
+        nodes = Map.copyOf(nodes);
+    }
+
+    /** For a cluster whose nodes' capacities are unknown. */
+    public ClusterUsage(
+            DiskCapacity disks,
+            Map<PartitionId, PartitionUsage> partitions,
+            Set<NodeId> withIdleCore,
+            Map<PartitionId, Double> straddling,
+            IndexReadiness indexes) {
+        this(disks, partitions, withIdleCore, straddling, indexes, Map.of());
     }
 
     public ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore) {
@@ -61,6 +75,10 @@ public record ClusterUsage(
     }
 
     public ClusterUsage withDisks(DiskCapacity others) {
-        return new ClusterUsage(others, partitions, withIdleCore, straddling, indexes);
+        return new ClusterUsage(others, partitions, withIdleCore, straddling, indexes, nodes);
+    }
+
+    public ClusterUsage withNodes(Map<NodeId, NodeUsage> others) {
+        return new ClusterUsage(disks, partitions, withIdleCore, straddling, indexes, others);
     }
 }

@@ -1,0 +1,12 @@
+package io.aitta.topology.reconciler;
+
+/**
+ * A node's capacity, and how much of it is in use.
+ *
+ * @param capacityBytes the space that the node's replicas can use: their size, plus the free space above the disk reserve
+ * @param storedBytes the total size of the node's replicas
+ * @param cores the cores that the node's process may use, above 0. A container's CPU quota counts, and may be a fraction
+ * @param usedCores the CPU time that the process uses per second, averaged like a {@link PartitionLoad}. It includes the
+ *     work that no placement of partitions changes, such as that of the node's ports
+ */
+public record NodeUsage(long capacityBytes, long storedBytes, double cores, double usedCores) {}

@@ -135,7 +135,8 @@ export function showMigrations(data) {
   const running = all.filter((one) => !OVER.has(one.phase));
   const ended = all.filter((one) => OVER.has(one.phase)).sort((a, b) => number(b.ended_millis) - number(a.ended_millis));
   const planned = data.planned === undefined ? '' : `, ${count(data.planned)} planned`;
-  text(byId('migrations-summary'), `${running.length} in progress${planned}${data.balancing_paused ? ', balancing is paused' : ''}`);
+  const balance = data.balancing_paused ? ', balancing is paused' : data.balance ? `; ${data.balance}` : '';
+  text(byId('migrations-summary'), `${running.length} in progress${planned}${balance}`);
   follow(byId('migrations-list'), running, (one) => one.id, newMigration, updateMigration);
   byId('migrations-ended').hidden = ended.length === 0;
   text(byId('migrations-ended').firstElementChild, `${plural(ended.length, 'migration')} finished`);

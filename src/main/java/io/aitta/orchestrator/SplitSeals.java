@@ -62,6 +62,7 @@ record SplitSeals(SplitVeto veto) {
                 actions.watch(),
                 actions.planned(),
                 actions.shortages(),
+                actions.balance(),
                 Math.min(actions.wakeAtNanos(), System.nanoTime() + TIMEOUT_NANOS));
     }
 }

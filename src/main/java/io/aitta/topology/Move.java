@@ -161,7 +161,7 @@ public final class Move extends RecordView<MoveRecord> {
             return to.map(node -> promotes() ? before.withDemoted(node) : before.without(node))
                     .orElse(before);
         }
-        PartitionInfo after = before;
+        PartitionInfo after = cause() == MOVE_CAUSE_MANUAL && to.isPresent() ? before.withPlacedByHand(true) : before;
         if (to.isPresent()) {
             after = after.withRole(new ReplicaInfo(to.get(), role()));
         }

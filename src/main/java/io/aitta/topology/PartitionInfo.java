@@ -123,6 +123,11 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return record.getKeepsLearners();
     }
 
+    /** Whether an administrator has moved a replica or the primary since the table's last rebalance command. */
+    public boolean isPlacedByHand() {
+        return record.getPlacedByHand();
+    }
+
     public NodeId preferredPrimary() {
         return replicas.get(0).node();
     }
@@ -203,6 +208,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
 
     public PartitionInfo withKeepsLearners(boolean keeps) {
         return new PartitionInfo(record.toBuilder().setKeepsLearners(keeps).build());
+    }
+
+    public PartitionInfo withPlacedByHand(boolean byHand) {
+        return new PartitionInfo(record.toBuilder().setPlacedByHand(byHand).build());
     }
 
     public PartitionInfo withRecovering(boolean recovering) {

@@ -10,6 +10,7 @@ import java.util.Optional;
  *
  * @param promotes see {@link Move#promotes}
  * @param demotes see {@link Move#demotes}
+ * @param reason the imbalance of CPU time or bytes that the move reduces, as a phrase for operators; otherwise empty
  */
 public record PlannedMove(
         PartitionId partition,
@@ -18,11 +19,12 @@ public record PlannedMove(
         ReplicaInfo.Role role,
         MoveCause cause,
         boolean promotes,
-        boolean demotes) {
+        boolean demotes,
+        String reason) {
     /** A move that copies the data to {@code to}, and deletes it on {@code from}. */
     public PlannedMove(
             PartitionId partition, Optional<NodeId> to, Optional<NodeId> from, ReplicaInfo.Role role, MoveCause cause) {
-        this(partition, to, from, role, cause, false, false);
+        this(partition, to, from, role, cause, false, false, "");
     }
 
     /**
@@ -30,7 +32,11 @@ public record PlannedMove(
      * data: see {@link Move#promotes} and {@link Move#demotes}.
      */
     public PlannedMove inPlace(boolean promotesLearner, boolean demotesVoter) {
-        return new PlannedMove(partition, to, from, role, cause, promotesLearner, demotesVoter);
+        return new PlannedMove(partition, to, from, role, cause, promotesLearner, demotesVoter, reason);
+    }
+
+    public PlannedMove because(String imbalance) {
+        return new PlannedMove(partition, to, from, role, cause, promotes, demotes, imbalance);
     }
 
     /**

@@ -8,5 +8,10 @@ import io.aitta.common.PartitionId;
  * learner has become a voter.
  *
  * @param primary the node of the preferred primary, or of the promoted learner
+ * @param reason the imbalance that the new preferred primary reduces, as a phrase for operators; otherwise empty
  */
-public record Preference(PartitionId partition, NodeId primary) {}
+public record Preference(PartitionId partition, NodeId primary, String reason) {
+    public Preference(PartitionId partition, NodeId primary) {
+        this(partition, primary, "");
+    }
+}

@@ -104,7 +104,7 @@ class MessageSerializationTest {
         survives(new OrchestratorReply.Rejected(ErrorReason.STALE_EPOCH, "sentence"));
         survives(new OrchestratorReply.Unknown("sentence"));
         var shortage = new SpaceShortage(MOVE_CAUSE_DRAIN, new NodeId("n1"), 2, 100);
-        survives(new OrchestratorReply.Status(7, OptionalInt.of(1), List.of(shortage)));
+        survives(new OrchestratorReply.Status(7, OptionalInt.of(1), List.of(shortage), ""));
         survives(new RegistrarMessage.Welcome(cluster()));
         survives(new RegistrarMessage.MustWait("sentence"));
         survives(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "sentence"));

@@ -62,9 +62,9 @@ class OrchestratorClientTest {
     @Test
     void theStatusWaitsForAPlanOfThisNodesEpoch() throws Exception {
         view.offer(topology(5, 3));
-        var current = new OrchestratorReply.Status(5, OptionalInt.of(2), List.of());
-        var outdated = new OrchestratorReply.Status(4, OptionalInt.of(0), List.of());
-        var ahead = new OrchestratorReply.Status(6, OptionalInt.of(0), List.of());
+        var current = new OrchestratorReply.Status(5, OptionalInt.of(2), List.of(), "");
+        var outdated = new OrchestratorReply.Status(4, OptionalInt.of(0), List.of(), "");
+        var ahead = new OrchestratorReply.Status(6, OptionalInt.of(0), List.of(), "");
         var replies = new ArrayDeque<>(List.of(outdated, ahead, current));
         var planner = KIT.spawn(Behaviors.<OrchestratorMessage>receiveMessage(message -> {
             ((OrchestratorMessage.AskStatus) message).replyTo().tell(replies.remove());

@@ -73,7 +73,7 @@ class OrchestratorTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final int LONG = 20_000;
     private static final Reconciler.Actions IDLE =
-            new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), Long.MAX_VALUE);
+            new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), "", Long.MAX_VALUE);
 
     private final FakeMeta meta = new FakeMeta();
     private final FakeHealth health = new FakeHealth();
@@ -712,7 +712,7 @@ class OrchestratorTest {
                     reports.isEmpty() ? List.of(told) : List.of(),
                     Set.of(PartitionId.META),
                     4,
-                    List.of(),
+                    List.of(), "",
                     Long.MAX_VALUE);
         };
         agents.reports(metaReport());
@@ -738,7 +738,7 @@ class OrchestratorTest {
             int planned = topology.epoch().value() == 1
                     ? 0
                     : mayPlan.thenApply(go -> 3).join();
-            return new Reconciler.Actions(List.of(), List.of(), Set.of(), planned, List.of(), Long.MAX_VALUE);
+            return new Reconciler.Actions(List.of(), List.of(), Set.of(), planned, List.of(), "", Long.MAX_VALUE);
         };
         var orchestrator = bootstrapped();
         Consumer<OrchestratorReply.Status> awaitStatus = expected -> requester.awaitAssert(() -> {
@@ -747,22 +747,22 @@ class OrchestratorTest {
             return null;
         });
         try {
-            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of()));
+            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of(), ""));
             orchestrator.tell(new OrchestratorMessage.Change(
                     AdminRequests.setNodeWeight(new NodeId("n1"), 5),
                     new OrchestratorMessage.RequestInfo("weight", false, 60_000, requester.getRef())));
             requester.expectMessageClass(OrchestratorReply.Done.class);
-            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of()));
+            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of(), ""));
         } finally {
             mayPlan.complete(null);
         }
-        awaitStatus.accept(new OrchestratorReply.Status(2, OptionalInt.of(3), List.of()));
+        awaitStatus.accept(new OrchestratorReply.Status(2, OptionalInt.of(3), List.of(), ""));
     }
 
     @Test
     void aNodeThatDidNotReportInTimeGetsALongerTimeout() {
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) ->
-                new Reconciler.Actions(List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), Long.MAX_VALUE);
+                new Reconciler.Actions(List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), "", Long.MAX_VALUE);
         var held = agents.hold(new NodeId("n1"));
         bootstrapped();
         registrar.awaitAssert(() -> assertThat(agents.asked).hasSize(1));
@@ -781,7 +781,7 @@ class OrchestratorTest {
         var watch = new AtomicReference<>(Set.of(PartitionId.META));
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
             decisions.incrementAndGet();
-            return new Reconciler.Actions(List.of(), List.of(), watch.get(), 0, List.of(), Long.MAX_VALUE);
+            return new Reconciler.Actions(List.of(), List.of(), watch.get(), 0, List.of(), "", Long.MAX_VALUE);
         };
         var held = agents.hold(new NodeId("n1"));
         var orchestrator = bootstrapped();
@@ -815,7 +815,7 @@ class OrchestratorTest {
                 topology.moves().balancingPaused() || reports.isEmpty() ? List.of() : List.of(told),
                 Set.of(PartitionId.META),
                 0,
-                List.of(),
+                List.of(), "",
                 Long.MAX_VALUE);
         agents.reports(metaReport());
         var orchestrator = start();
@@ -847,7 +847,7 @@ class OrchestratorTest {
             } else if (topology.epoch().value() == 2) {
                 writes.add(new TopologyCommand.ByAdmin(create, nodes));
             }
-            return new Reconciler.Actions(writes, List.of(), Set.of(), 0, List.of(), now + 10_000_000);
+            return new Reconciler.Actions(writes, List.of(), Set.of(), 0, List.of(), "", now + 10_000_000);
         };
         var orchestrator = start();
         meta.nextWrites(Fate.APPLIED, Fate.APPLIED, Fate.HELD);
@@ -875,7 +875,7 @@ class OrchestratorTest {
                     List.of(),
                     Set.of(),
                     0,
-                    List.of(),
+                    List.of(), "",
                     Long.MAX_VALUE);
         };
         bootstrapped();

@@ -71,7 +71,7 @@ class SplitSealsTest {
             return completedFuture(new WriteReply.Unknown("no response"));
         });
         new SplitSeals(new IndexSplitVeto(access))
-                .apply(new Actions(List.of(split()), List.of(), Set.of(), 0, List.of(), 0), topology);
+                .apply(new Actions(List.of(split()), List.of(), Set.of(), 0, List.of(), "", 0), topology);
         return sent.stream().map(ByteString::toStringUtf8).toList();
     }
 }

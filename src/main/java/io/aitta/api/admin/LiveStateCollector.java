@@ -166,7 +166,12 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
      * result.
      */
     CompletionStage<DiskCapacity> diskCapacity(long deadlineNanos) {
-        return agents.usage(health.up(), limit(deadlineNanos)).thenApply(ClusterUsage::disks);
+        return clusterUsage(deadlineNanos).thenApply(ClusterUsage::disks);
+    }
+
+    /** Like {@link #diskCapacity}, with the costs of the partitions. */
+    CompletionStage<ClusterUsage> clusterUsage(long deadlineNanos) {
+        return agents.usage(health.up(), limit(deadlineNanos));
     }
 
     private static Duration limit(long deadlineNanos) {

@@ -1,5 +1,8 @@
 package io.aitta.api.admin;
 
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.topology.reconciler.CostHistory;
+import io.aitta.topology.reconciler.ClusterUsage;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -166,6 +169,7 @@ record ReplicaService(
             if (isPlanCurrent) {
                 waiting.movesPlanned().ifPresent(message::setPlanned);
             }
+            Optional.ofNullable(waiting.balance()).ifPresent(message::setBalance);
             waiting.shortages().forEach(shortage -> message.addSpaceShortages(shortage.message()));
             if (request.getEnded()) {
                 topology.moves().ended().stream()
@@ -194,8 +198,8 @@ record ReplicaService(
                             + " any more; look at the plan again");
         }
         Optional<String> table = request.getTable().isEmpty() ? Optional.empty() : Optional.of(request.getTable());
-        return live.diskCapacity(call.deadlineNanos()).thenComposeAsync(capacity -> {
-            var plan = plan(topology, table, capacity);
+        return live.clusterUsage(call.deadlineNanos()).thenComposeAsync(usage -> {
+            var plan = plan(topology, table, usage);
             return request.getDryRun()
                     ? CompletableFuture.completedFuture(plan)
                     : commands.send(request, call).thenApply(done -> plan);
@@ -203,29 +207,39 @@ record ReplicaService(
     }
 
     /** The plan that the orchestrator would make if it balanced the tables now, even if balancing is paused. */
-    private RebalanceResponse plan(Topology topology, Optional<String> table, DiskCapacity capacity) {
+    private RebalanceResponse plan(Topology topology, Optional<String> table, ClusterUsage usage) {
         var lost = topology.nodes().stream()
                 .filter(NodeInfo::lost)
                 .map(NodeInfo::id)
                 .collect(Collectors.toSet());
         Predicate<PartitionId> wanted =
                 partition -> table.isEmpty() || partition.table().equals(table.get());
+        var costs = CostHistory.costsOf(topology, usage);
         var plan = Planner.plan(
-                due(topology, table), new Planner.Conditions(live.health().up(), lost, capacity));
-        var message = RebalanceResponse.newBuilder().setEpoch(topology.epoch().value());
+                due(topology, table), new Planner.Conditions(live.health().up(), lost, usage.disks(), costs));
+        var message = RebalanceResponse.newBuilder().setEpoch(topology.epoch().value()).setBalance(plan.balance());
         plan.moves().stream()
                 .filter(move -> wanted.test(move.partition()))
-                .forEach(move -> message.addMoves(PlannedMove.newBuilder()
-                        .setTable(move.partition().table())
-                        .setPartition(move.partition().partition())
+                .forEach(move -> message.addMoves(change(move.partition(), move.reason())
                         .setFrom(move.from().map(NodeId::value).orElse(""))
                         .setTo(move.to().map(NodeId::value).orElse(""))
                         .setCause(move.cause())
                         .setLearner(move.to().isPresent() && move.role() == ReplicaInfo.Role.LEARNER)));
-        long transfers = plan.preferences().stream()
+        var transfers = plan.preferences().stream()
                 .filter(preference -> wanted.test(preference.partition()))
-                .count();
-        return message.setPrimariesToTransfer((int) transfers).build();
+                .toList();
+        transfers.stream()
+                .filter(transfer -> !transfer.reason().isEmpty())
+                .forEach(transfer -> message.addTransfers(change(transfer.partition(), transfer.reason())
+                        .setFrom(topology.preferredPrimaryOf(topology.partition(transfer.partition()).orElseThrow()).value())
+                        .setTo(transfer.primary().value())
+                        .setCause(MoveCause.MOVE_CAUSE_BALANCE)));
+        return message.setPrimariesToTransfer(transfers.size()).build();
+    }
+
+    private static PlannedMove.Builder change(PartitionId partition, String reason) {
+        var change = PlannedMove.newBuilder().setTable(partition.table()).setPartition(partition.partition());
+        return reason.isEmpty() ? change : change.setReason(reason);
     }
 
     private static Topology due(Topology topology, Optional<String> table) {
@@ -233,6 +247,9 @@ record ReplicaService(
         for (TableInfo info : topology.tables()) {
             boolean due = !info.isMeta() && (table.isEmpty() || table.get().equals(info.name()));
             next.put(info.withBalanceDue(due));
+            topology.groupsOf(info.name()).stream()
+                    .filter(partition -> due && partition.isPlacedByHand())
+                    .forEach(partition -> next.update(partition.id(), placed -> placed.withPlacedByHand(false)));
         }
         return next.preview();
     }

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
  * Balances the nodes' total numbers of replicas across tables, after each table has been balanced on its own. In each
  * table, a node's share is rounded up or down. Over many small tables these roundings can add up: a new node might get
  * nothing from a hundred tables with one partition. So replicas move from a node with at least one too many to a node
- * with at least one too few, if their table stays balanced.
+ * with at least one too few, if their table stays balanced and the move is a tie by {@link NodeCosts}.
  *
  * <p>Each move reduces the sum of the squares of the nodes' deviations from their shares, so the algorithm terminates.
  * A single table never needs such a move.
@@ -22,13 +22,15 @@ final class ClusterBalancer {
 
     private final List<TablePlan> tables;
     private final PlanNodes nodes;
+    private final NodeCosts costs;
     // By node: its number of voters across all tables, minus its share. Negative if the node has too few.
     private final double[] excess;
 
     /** @param tables the tables, before any of their moves are planned */
-    ClusterBalancer(List<TablePlan> tables, PlanNodes nodes) {
+    ClusterBalancer(List<TablePlan> tables, PlanNodes nodes, NodeCosts costs) {
         this.tables = tables;
         this.nodes = nodes;
+        this.costs = costs;
         excess = new double[nodes.count()];
         for (TablePlan table : tables) {
             if (!table.table().isMeta()) {
@@ -84,6 +86,7 @@ final class ClusterBalancer {
                         && excess[from] - excess[to] > gain
                         && !projected.isHeldBy(to)
                         && staysBalanced(table.shares(), partition, held, from, to)
+                        && costs.isTie(projected, from, to)
                         && nodes.hasSpaceFor(projected, to)) {
                     bestFrom = from;
                     bestTo = to;
@@ -99,7 +102,7 @@ final class ClusterBalancer {
         excess[bestFrom]--;
         excess[bestTo]++;
         var move = PlannedMove.replace(projected.id(), nodes.id(bestFrom), nodes.id(bestTo), MOVE_CAUSE_BALANCE);
-        nodes.reserveSpace(move);
+        costs.apply(projected, move);
         return Optional.of(move);
     }
 

@@ -45,7 +45,6 @@ final class LearnerBalancer {
         var moves = new ArrayList<PlannedMove>();
         for (Optional<PlannedMove> next = next(); next.isPresent(); next = next()) {
             moves.add(next.get());
-            replicaCounts.apply(next.get());
         }
         return moves;
     }
@@ -63,9 +62,11 @@ final class LearnerBalancer {
             Optional<Integer> to = taken.contains(projected.id())
                     ? Optional.empty()
                     : repair.nodeForLearner(projected, List.of(), projected.learnerGroupOf(from));
-            if (to.filter(node -> replicaCounts.improvesBalance(node, from)).isPresent()) {
+            if (to.filter(node -> replicaCounts.improvesBalance(projected, node, from)).isPresent()) {
                 taken.add(projected.id());
-                return Optional.of(repair.replaceLearner(projected, from, to.get(), MOVE_CAUSE_BALANCE));
+                PlannedMove move = repair.replaceLearner(projected, from, to.get(), MOVE_CAUSE_BALANCE);
+                replicaCounts.apply(projected, move);
+                return Optional.of(move);
             }
         }
         return Optional.empty();

@@ -1,5 +1,8 @@
 package io.aitta.topology.balancer;
 
+import java.util.stream.Stream;
+import java.util.HashSet;
+import java.util.ArrayList;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.MoveCause;
@@ -18,8 +21,9 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Plans which replicas to move where. A pure function of weights, zones, disk space and the current placement, with as
- * few moves as possible.
+ * Plans which replicas to move where. A pure function of weights, zones, disk space, costs and the current placement.
+ * The constraints come first, then the balance of CPU time and bytes ({@link NodeCosts}). The numbers of replicas and
+ * primaries only break ties, which keeps an idle cluster even.
  */
 public final class Planner {
     private Planner() {}
@@ -31,7 +35,12 @@ public final class Planner {
      * @param lost nodes that were unreachable for too long; their replicas are replaced
      * @param capacity the free disk space and the partition sizes; a node gets only the replicas that fit on its disk
      */
-    public record Conditions(Set<NodeId> up, Set<NodeId> lost, DiskCapacity capacity) {
+    public record Conditions(Set<NodeId> up, Set<NodeId> lost, DiskCapacity capacity, Costs costs) {
+        /** Conditions with unknown costs. */
+        public Conditions(Set<NodeId> up, Set<NodeId> lost, DiskCapacity capacity) {
+            this(up, lost, capacity, Costs.UNKNOWN);
+        }
+
         /** Conditions with unlimited disk space. */
         public Conditions(Set<NodeId> up, Set<NodeId> lost) {
             this(up, lost, DiskCapacity.UNLIMITED);
@@ -46,12 +55,20 @@ public final class Planner {
      *     progress, or because a move waits: for a node that is down to return or be lost, for balancing to be resumed,
      *     or for disk space
      * @param shortages the moves that could not be planned for lack of disk space, the most urgent first
+     * @param imbalances the nodes that are off their shares. The caller tracks how long each lasts, for {@link Costs}
+     * @param balance a sentence for operators: the worst imbalance and what is done about it, or that there is none
      */
     public record Plan(
             List<PlannedMove> moves,
             List<Preference> preferences,
             Set<String> unbalanced,
-            List<SpaceShortage> shortages) {
+            List<SpaceShortage> shortages,
+            Set<Imbalance> imbalances,
+            String balance) {
+        public Plan(List<PlannedMove> moves, List<Preference> preferences, Set<String> unbalanced, List<SpaceShortage> shortages) {
+            this(moves, preferences, unbalanced, shortages, Set.of(), "");
+        }
+
         public Plan(List<PlannedMove> moves, List<Preference> preferences, Set<String> unbalanced) {
             this(moves, preferences, unbalanced, List.of());
         }
@@ -65,9 +82,9 @@ public final class Planner {
     }
 
     /**
-     * Plans what to do now. Only tables that are marked for balancing are balanced, and none while balancing is paused.
-     * First, each table is brought within one replica of its shares, with the fewest moves, in any order. Then further
-     * moves balance all tables together.
+     * Plans what to do now. Nothing is balanced while balancing is paused. Costs are balanced at any time, but counts
+     * only in the tables that are due for balancing: first each table is brought within one replica of its shares, with
+     * the fewest moves, in any order. Then further moves even out all tables together.
      */
     public static Plan plan(Topology topology, Conditions conditions) {
         var nodes = new PlanNodes(topology, conditions);
@@ -75,38 +92,47 @@ public final class Planner {
         List<TablePlan> tables = topology.tables().stream()
                 .flatMap(table -> TablePlan.of(topology, table, inProgress, nodes).stream())
                 .toList();
-        tables.forEach(TablePlan::planMoves);
+        var costs = new NodeCosts(nodes, tables, conditions);
+        tables.forEach(table -> table.planMoves(costs));
         // Coordinators hold no data, so they are balanced among themselves.
         Collection<List<TablePlan>> kinds = tables.stream()
                 .collect(Collectors.partitioningBy(TablePlan::isOfCoordinator))
                 .values();
         if (tables.stream().allMatch(TablePlan::isQuiet) && tables.stream().anyMatch(TablePlan::isBalanced)) {
-            kinds.forEach(alike -> new ClusterBalancer(alike, nodes).plan());
+            kinds.forEach(alike -> new ClusterBalancer(alike, nodes, costs).plan());
         }
-        List<PlannedMove> moves = tables.stream()
-                .flatMap(table -> table.moves().stream())
+        var preferences = new ArrayList<Preference>();
+        var fixed = new HashSet<PartitionId>();
+        for (List<TablePlan> alike : kinds) {
+            var primaries = new PrimaryBalancer(alike, nodes, costs);
+            preferences.addAll(primaries.preferences());
+            fixed.addAll(primaries.tiedTogether());
+        }
+        preferences.forEach(preference -> fixed.add(preference.partition()));
+        tables.forEach(table -> table.moves().forEach(move -> fixed.add(move.partition())));
+        var byCost = new CostBalancer(topology, tables, nodes, costs, conditions.costs(), fixed).plan();
+        preferences.addAll(byCost.transfers());
+
+        List<PlannedMove> moves = Stream.concat(tables.stream().flatMap(table -> table.moves().stream()), byCost.moves().stream())
                 // Among moves with the same cause, those of _meta come first: no move can begin or end without its
                 // majority.
                 .sorted(Comparator.comparing(PlannedMove::cause)
                         .thenComparing(move -> !move.partition().equals(PartitionId.META)))
                 .toList();
-        List<Preference> preferences = kinds.stream()
-                .flatMap(alike -> new PrimaryBalancer(alike, nodes).preferences().stream())
-                .toList();
-        Set<String> preferring = preferences.stream()
-                .map(preference -> preference.partition().table())
+        Set<String> changing = Stream.concat(preferences.stream().map(Preference::partition), byCost.moves().stream().map(PlannedMove::partition))
+                .map(PartitionId::table)
                 .collect(Collectors.toSet());
         Set<String> unbalanced = tables.stream()
                 .filter(table -> table.isUnbalanced()
                         || table.table().balanceDue()
-                                && preferring.contains(table.table().name()))
+                                && changing.contains(table.table().name()))
                 .map(table -> table.table().name())
                 .collect(Collectors.toCollection(TreeSet::new));
         return new Plan(
                 moves,
                 preferences,
                 unbalanced,
-                nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of());
+                nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of(), byCost.imbalances(), byCost.summary());
     }
 
     /**
@@ -118,7 +144,8 @@ public final class Planner {
         moves.forEach(budget::reserve);
         Set<PartitionId> moving = moves.stream().map(PlannedMove::partition).collect(Collectors.toSet());
         var shortages = new LinkedHashMap<Map.Entry<MoveCause, NodeId>, SpaceShortage>();
-        for (PlannedMove wanted : plan(topology, new Conditions(conditions.up(), conditions.lost()))
+        var unlimited = new DiskCapacity(Map.of(), conditions.capacity().partitionBytes());
+        for (PlannedMove wanted : plan(topology, new Conditions(conditions.up(), conditions.lost(), unlimited, conditions.costs()))
                 .moves()) {
             if (!moving.contains(wanted.partition()) && !budget.fits(wanted)) {
                 NodeId to = wanted.to().orElseThrow();

@@ -2,6 +2,8 @@ package io.aitta.topology.balancer;
 
 import static java.util.Objects.requireNonNull;
 
+import java.util.stream.Collectors;
+import java.util.Set;
 import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * Chooses the replicas that should be preferred as primaries. If the node of the preferred replica is draining, another
  * replica is chosen immediately. If a table is being balanced, each node gets primaries in proportion to its weight,
  * rounded up or down, if the replica placement allows this. The primaries of all tables together decide whose share is
- * rounded up. Every change improves the balance, so the algorithm terminates.
+ * rounded up. Every change improves the balance, so the algorithm terminates. A table is left as it is if evening out its
+ * primaries would harm the balance of CPU time ({@link NodeCosts}).
  *
  * <p>The tables of Redis's databases 1 to 15 are not balanced. Their primaries follow the primary of the table
  * {@code default}, because Sentinel sends the clients of all databases to that node. This does not apply to sharded
@@ -27,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class PrimaryBalancer {
     private final List<TablePlan> tables;
     private final PlanNodes nodes;
+    private final NodeCosts costs;
     // By node, across all tables: the number of preferred primaries that it has, and the number that it should have.
     private final int[] led;
     private final double[] shares;
@@ -36,9 +40,10 @@ final class PrimaryBalancer {
      */
     private final @Nullable ProjectedPartition firstDatabase;
 
-    PrimaryBalancer(List<TablePlan> tables, PlanNodes nodes) {
+    PrimaryBalancer(List<TablePlan> tables, PlanNodes nodes, NodeCosts costs) {
         this.tables = tables;
         this.nodes = nodes;
+        this.costs = costs;
         led = new int[nodes.count()];
         shares = new double[nodes.count()];
         firstDatabase = tables.stream()
@@ -67,6 +72,15 @@ final class PrimaryBalancer {
         return preferred.entrySet().stream()
                 .map(entry -> new Preference(entry.getKey(), entry.getValue()))
                 .toList();
+    }
+
+    /** The partitions of Redis's databases whose primaries must stay together. */
+    Set<PartitionId> tiedTogether() {
+        boolean isFollowed = tables.stream().anyMatch(this::follows);
+        return tables.stream()
+                .filter(table -> follows(table) || isFollowed && table.projections().get(0) == firstDatabase)
+                .map(table -> table.projections().get(0).id())
+                .collect(Collectors.toSet());
     }
 
     private boolean follows(TablePlan table) {
@@ -115,8 +129,7 @@ final class PrimaryBalancer {
         preferred.put(projected.id(), nodes.id(node));
         led[projected.voters().get(0)]--;
         led[node]++;
-        projected.voters().remove((Integer) node);
-        projected.voters().add(0, node);
+        costs.prefer(projected, node);
     }
 
     private void evenOut(TablePlan table) {
@@ -136,11 +149,28 @@ final class PrimaryBalancer {
             claims[node] += shares[node] - own[node] - led[node];
         }
         new ElectionOrder(own, claims, places).evenOut(open);
+        if (!isHarmless(movable, places)) {
+            return;
+        }
         for (int partition = 0; partition < places.length; partition++) {
             if (movable.get(partition).voters().get(0) != places[partition][0]) {
                 prefer(movable.get(partition), places[partition][0]);
             }
         }
+    }
+
+    /**
+     * Whether the first of each partition's places can become its primary without harm to the balance of CPU time. The
+     * changes are judged together: a part of them might only pass a surplus primary around, plan after plan.
+     */
+    private boolean isHarmless(List<ProjectedPartition> movable, int[][] places) {
+        double[] more = new double[nodes.count()];
+        for (int partition = 0; partition < places.length; partition++) {
+            double cores = costs.coresOfRole(movable.get(partition));
+            more[movable.get(partition).voters().get(0)] -= cores;
+            more[places[partition][0]] += cores;
+        }
+        return costs.cpu().isHarmless(more);
     }
 
     /**

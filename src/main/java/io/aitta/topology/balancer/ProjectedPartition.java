@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param move the move of this partition that is in progress; null if there is none
  * @param wanted desired number of voters, at least 1
- * @param voters the positions of the voters' nodes, in order of preference. {@link PrimaryBalancer} reorders this list
+ * @param voters the positions of the voters' nodes, in order of preference. {@link NodeCosts#prefer} reorders this list
  */
 record ProjectedPartition(
         TableInfo table,
@@ -97,6 +97,26 @@ record ProjectedPartition(
         return move != null
                 && !move.cancelling()
                 && move.from().filter(nodes.id(node)::equals).isPresent();
+    }
+
+    /** The voters and the learners. */
+    List<Integer> holders() {
+        var all = new ArrayList<>(voters);
+        all.addAll(learners);
+        return all;
+    }
+
+    /** Whether the replica on {@code from} can move to {@code to} without making the partition's zones any worse. */
+    boolean mayMove(int from, int to) {
+        if (isHeldBy(to)) {
+            return false;
+        }
+        if (learners.contains(from)) {
+            return !info.keepsLearners() && learnerGroupOf(from).equals(learnerGroupOf(to));
+        }
+        return isInVoterZones(to)
+                && table.isPrimaryZone(nodes.zoneName(to)) == table.isPrimaryZone(nodes.zoneName(from))
+                && votersIn(nodes.zoneOf(to), from) <= votersIn(nodes.zoneOf(from), from);
     }
 
     boolean isHeldBy(int node) {

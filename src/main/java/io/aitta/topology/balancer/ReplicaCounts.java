@@ -9,10 +9,12 @@ import java.util.function.IntPredicate;
  */
 final class ReplicaCounts {
     private final PlanNodes nodes;
+    private final NodeCosts costs;
     private final int[] replicas;
 
-    ReplicaCounts(PlanNodes nodes, Iterable<ProjectedPartition> projections) {
+    ReplicaCounts(PlanNodes nodes, NodeCosts costs, Iterable<ProjectedPartition> projections) {
         this.nodes = nodes;
+        this.costs = costs;
         replicas = new int[nodes.count()];
         for (ProjectedPartition projected : projections) {
             projected.voters().forEach(node -> replicas[node]++);
@@ -20,17 +22,18 @@ final class ReplicaCounts {
         }
     }
 
-    /** Updates the counts for a newly planned move, and reserves the disk space for it. */
-    void apply(PlannedMove move) {
-        nodes.reserveSpace(move);
+    /** Updates the counts and the costs for a newly planned move, and reserves the disk space for it. */
+    void apply(ProjectedPartition projected, PlannedMove move) {
+        costs.apply(projected, move);
         move.to().filter(id -> !move.promotes()).ifPresent(id -> replicas[nodes.position(id)]++);
         move.from().filter(id -> !move.demotes()).ifPresent(id -> replicas[nodes.position(id)]--);
     }
 
     /**
      * Chooses the node for a new replica of the partition. The criteria are, in this order: the zone with the fewest
-     * voters of the partition; a node with a learner, which has the data already; the fewest replicas of this table
-     * relative to the node's weight; the fewest voters of all tables relative to its weight.
+     * voters of the partition; a node with a learner, which has the data already; for a large partition, the best
+     * balance of CPU time and bytes; the fewest replicas of this table relative to the node's weight; the fewest voters
+     * of all tables relative to its weight.
      *
      * @param leaving the position of the voter that is being replaced, which is not counted in its zone; -1 if there is
      *     none
@@ -59,7 +62,11 @@ final class ReplicaCounts {
 
     private boolean isBetter(ProjectedPartition projected, int node, int other) {
         boolean hasData = projected.isHeldBy(node);
-        return hasData != projected.isHeldBy(other) ? hasData : compareFullness(node, other, 1) < 0;
+        if (hasData != projected.isHeldBy(other)) {
+            return hasData;
+        }
+        int byCost = costs.isLarge(projected) ? Double.compare(costs.priceOf(projected, node), costs.priceOf(projected, other)) : 0;
+        return (byCost != 0 ? byCost : compareFullness(node, other, 1)) < 0;
     }
 
     /**
@@ -84,8 +91,9 @@ final class ReplicaCounts {
         return -compareFullness(node, other, 0);
     }
 
-    /** Whether moving a replica from {@code from} to {@code to} would balance the two better. */
-    boolean improvesBalance(int to, int from) {
-        return (2L * replicas[to] + 1) * nodes.weight(from) < (2L * replicas[from] - 1) * nodes.weight(to);
+    /** Whether moving a replica from {@code from} to {@code to} would even out their counts, and the costs allow it. */
+    boolean improvesBalance(ProjectedPartition projected, int to, int from) {
+        return (2L * replicas[to] + 1) * nodes.weight(from) < (2L * replicas[from] - 1) * nodes.weight(to)
+                && (!nodes.isCarrier(from) || costs.isTie(projected, from, to));
     }
 }

@@ -89,11 +89,11 @@ final class TablePlan {
     }
 
     /** Plans at most one move for each partition of the table. Must be called only once. */
-    void planMoves() {
-        var replicaCounts = new ReplicaCounts(nodes, projections);
+    void planMoves(NodeCosts costs) {
+        var replicaCounts = new ReplicaCounts(nodes, costs, projections);
         var repair = new ReplicaRepair(table, nodes, replicaCounts);
         Optional<VoterBalancer> balance =
-                balancing ? Optional.of(new VoterBalancer(shares(), projections, nodes)) : Optional.empty();
+                balancing ? Optional.of(new VoterBalancer(shares(), projections, nodes, costs)) : Optional.empty();
         settled = true;
         for (int number = 0; number < projections.size(); number++) {
             int partition = number;
@@ -102,13 +102,13 @@ final class TablePlan {
             if (projected.isMoving()) {
                 continue;
             }
-            List<Integer> target = balance.map(all -> all.target(partition)).orElse(List.of());
+            List<Integer> target = balance.filter(all -> !costs.isLarge(projected)).map(all -> all.target(partition)).orElse(List.of());
             repair.moveFor(projected, target)
                     .or(() -> balance.flatMap(all -> all.moveFor(partition)))
                     .map(move -> repair.inPlace(projected, move))
                     .ifPresent(move -> {
                         moves.add(move);
-                        replicaCounts.apply(move);
+                        replicaCounts.apply(projected, move);
                         carry(projected, move);
                     });
         }

@@ -15,17 +15,21 @@ import java.util.Optional;
  * Finds the best placement for the voters of a table, by weights and zones, and the fewest moves that lead there.
  * Replicas that have nowhere else to go stay where they are and are ignored, even if their node should have none. A
  * move to a node that is temporarily down waits until the node is back.
+ *
+ * <p>A move that only evens out the numbers of replicas is left out unless it is a tie by {@link NodeCosts}.
  */
 final class VoterBalancer {
     private final TableShares shares;
     private final List<ProjectedPartition> projections;
     private final PlanNodes nodes;
+    private final NodeCosts costs;
     private final List<List<Integer>> targets = new ArrayList<>();
 
-    VoterBalancer(TableShares shares, List<ProjectedPartition> projections, PlanNodes nodes) {
+    VoterBalancer(TableShares shares, List<ProjectedPartition> projections, PlanNodes nodes, NodeCosts costs) {
         this.shares = shares;
         this.projections = projections;
         this.nodes = nodes;
+        this.costs = costs;
         if (shares.carriers().isEmpty()) {
             projections.forEach(projected -> targets.add(List.of()));
         } else {
@@ -68,9 +72,18 @@ final class VoterBalancer {
         return targets.get(partition);
     }
 
-    /** Whether any target node is still missing its voter of the partition. */
+    /** Whether any target node is still missing its voter of the partition, and may get it. */
     boolean isOpen(int partition) {
-        return !projections.get(partition).voters().containsAll(targets.get(partition));
+        List<Integer> voters = projections.get(partition).voters();
+        List<Integer> target = targets.get(partition);
+        return !voters.containsAll(target)
+                && (voters.size() < target.size()
+                        || voters.stream().filter(from -> !target.contains(from)).anyMatch(from -> target.stream()
+                                .anyMatch(to -> !voters.contains(to) && isAllowed(partition, from, to))));
+    }
+
+    private boolean isAllowed(int partition, int from, int to) {
+        return shares.carrier(from) < 0 || costs.isTie(projections.get(partition), from, to) || !shares.hasZonesRight(partition);
     }
 
     /**
@@ -92,6 +105,7 @@ final class VoterBalancer {
                 .toList();
         return coming.stream()
                 .flatMap(to -> leaving.stream().map(from -> new int[] {from, to}))
+                .filter(pair -> isAllowed(partition, pair[0], pair[1]))
                 .min(Comparator.comparing(pair -> nodes.zoneOf(pair[0]) != nodes.zoneOf(pair[1])))
                 .map(pair -> move(projected, partition, pair[0], pair[1]));
     }

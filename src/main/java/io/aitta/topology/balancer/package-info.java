@@ -6,6 +6,8 @@
  *
  * <ul>
  *   <li>Whether a replica fits on a node: {@code DiskCapacity}, {@code DiskBudget}.
+ *   <li>What each node should carry, and whether a change is a tie: {@code NodeCosts}, {@code ResourceShares}.
+ *   <li>When a primary or a replica leaves a busy or full node: {@code CostBalancer}.
  * </ul>
  */
 package io.aitta.topology.balancer;

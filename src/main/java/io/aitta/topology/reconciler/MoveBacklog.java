@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The planned moves that have not started yet. Planning is expensive in a large cluster, so a plan is reused until all
- * its eligible moves have started, a move fails, or the nodes, their reachability or the tables change. While disk
- * space is low, the plan is also recomputed periodically. Not thread-safe.
+ * its eligible moves have started, a move fails, or the nodes, their reachability or the tables change. The plan
+ * is also recomputed periodically while nodes report costs, and more often while disk space is low. Not thread-safe.
  */
 final class MoveBacklog {
     /** The maximum number of consecutive plans when nothing but the preferred primaries changes between them. */
@@ -41,6 +41,7 @@ final class MoveBacklog {
 
     private final BiFunction<Topology, Planner.Conditions, Planner.Plan> planner;
     private final Reconciler.Settings settings;
+    private final CostHistory history;
 
     /** The inputs of the plan. If one changes, the plan is recomputed. */
     private record PlanInputs(
@@ -71,9 +72,10 @@ final class MoveBacklog {
     MoveBacklog(BiFunction<Topology, Planner.Conditions, Planner.Plan> planner, Reconciler.Settings settings) {
         this.planner = planner;
         this.settings = settings;
+        history = new CostHistory(settings.balanceAutomatically());
     }
 
-    void refresh(ReconcileContext now) {
+    void refresh(ReconcileContext now, ClusterUsage usage) {
         Topology topology = now.topology();
         NodeUptimes times = now.times();
         var present = new PlanInputs(
@@ -100,21 +102,37 @@ final class MoveBacklog {
             preferencePasses = isNew ? 0 : preferencePasses;
             planInputs = present;
             plannedAt = progress(topology);
-            replan(now);
+            replan(now, usage);
+            arePreferencesGiven = false;
+        } else if (!usage.nodes().isEmpty() && now.nowNanos() >= reviewAtNanos()) {
+            plannedAt = progress(topology);
+            replan(now, usage);
             arePreferencesGiven = false;
         } else if (now.nowNanos() - plannedAtNanos >= Reconciler.RECHECK_INTERVAL_NANOS
                 && !(plan.shortages().isEmpty() && waiting.stream().allMatch(budget::fits))) {
             // Replan periodically, because changes in free space do not raise an event.
-            replan(now);
+            replan(now, usage);
+            arePreferencesGiven &= plan.preferences().stream().allMatch(transfer -> transfer.reason().isEmpty());
         }
     }
 
-    private void replan(ReconcileContext now) {
+    /** When the plan is old enough for the costs to have changed. */
+    long reviewAtNanos() {
+        return plannedAtNanos + CostHistory.REVIEW_NANOS;
+    }
+
+    private void replan(ReconcileContext now, ClusterUsage usage) {
+        var costs = history.update(now.topology(), usage, now.nowNanos());
         plannedAtNanos = now.nowNanos();
         plan = planner.apply(
                 now.topology(),
-                new Planner.Conditions(now.times().up(), now.times().lost(), now.capacity()));
+                new Planner.Conditions(now.times().up(), now.times().lost(), now.capacity(), costs));
+        history.planned(plan, now.nowNanos());
         waiting = new ArrayList<>(plan.moves());
+    }
+
+    String balance() {
+        return plan.balance();
     }
 
     List<SpaceShortage> shortages() {

@@ -35,7 +35,7 @@ import java.util.function.Function;
  * {@link MoveSteps}, completes them, begins the splits that the {@link SplitPolicy} wants, and transfers primary roles
  * to the preferred replicas. Deterministic: its inputs
  * are the time, the state of the nodes and reports on groups; its outputs are commands for the topology and for
- * primaries. Besides the topology, it only remembers how long nodes have been unreachable and what it has tried, so
+ * primaries. Besides the topology, it only remembers how long nodes have been unreachable, recent costs, and what it has tried, so
  * another instance can take over at any time.
  *
  * <p>Two instances can safely run at the same time. A write is rejected if the other instance has changed the topology.
@@ -52,7 +52,7 @@ public final class Reconciler {
      * @param targetTimeoutNanos how long the target node of a move must be unreachable before the move is cancelled
      * @param slowDownAfterNanos time after which writes are throttled if a learner with a complete snapshot has not
      *     caught up
-     * @param balanceAutomatically whether new nodes, changed weights and splits start a rebalance
+     * @param balanceAutomatically whether uneven costs, new nodes, changed weights and splits start a rebalance
      */
     public record Settings(
             int maxMoves,
@@ -72,6 +72,7 @@ public final class Reconciler {
      * @param watch partitions whose reports are needed for the next call
      * @param planned number of moves that have not started
      * @param shortages the moves that are not planned for lack of disk space
+     * @param balance see {@link Planner.Plan#balance}
      * @param wakeAtNanos the latest time at which to call {@link Reconciler#decide} again; {@link Long#MAX_VALUE} if
      *     there is no deadline
      */
@@ -81,6 +82,7 @@ public final class Reconciler {
             Set<PartitionId> watch,
             int planned,
             List<SpaceShortage> shortages,
+            String balance,
             long wakeAtNanos) {}
 
     /** The maximum interval between reports of watched partitions. */
@@ -146,7 +148,7 @@ public final class Reconciler {
             long wallMillis) {
         returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos()));
         var now = new ReconcileContext(topology, times, usage.disks(), usage.indexes(), reports, commands, nowNanos);
-        backlog.refresh(now);
+        backlog.refresh(now, usage);
         driver.decide(now);
         transfers.decide(now);
         audit.decide(now);
@@ -164,7 +166,8 @@ public final class Reconciler {
                 watch,
                 backlog.size(),
                 backlog.shortages(),
-                Math.min(wakeAt(topology, !watch.isEmpty(), nowNanos), mayWrite ? Long.MAX_VALUE : writeAtNanos));
+                backlog.balance(),
+                Math.min(wakeAt(topology, usage, !watch.isEmpty(), nowNanos), mayWrite ? Long.MAX_VALUE : writeAtNanos));
     }
 
     /** The commands for the topology that are due. Some are returned only once, so the caller must not drop them. */
@@ -361,10 +364,16 @@ public final class Reconciler {
         return watch;
     }
 
-    private long wakeAt(Topology topology, boolean isWatching, long now) {
+    private long wakeAt(Topology topology, ClusterUsage usage, boolean isWatching, long now) {
         long at = Math.min(times.nextLossAt(settings.repairAfterNanos()), transfers.nextAt());
         if (policy.isWatching(topology)) {
             at = Math.min(at, now + settings.splits().intervalNanos());
+        }
+        // No event announces new costs, or that the nodes have measured for long enough to report any.
+        if (!usage.nodes().isEmpty()) {
+            at = Math.min(at, backlog.reviewAtNanos());
+        } else if (!usage.disks().availableBytes().isEmpty()) {
+            at = Math.min(at, now + CostHistory.REVIEW_NANOS);
         }
         if (isWatching) {
             at = Math.min(at, now + POLL_NANOS);

@@ -28,6 +28,11 @@ final class Descriptions {
                 + (move.demotes() ? "; the former voter stays as a learner" : "");
     }
 
+    /** The end of a sentence; empty if there is no reason. */
+    static String because(String reason) {
+        return reason.isEmpty() ? "" : ", because " + reason;
+    }
+
     private static String why(MoveCause cause) {
         return switch (cause) {
             case MOVE_CAUSE_REPAIR -> "a replica was lost";

@@ -281,7 +281,7 @@ final class MoveRules {
 
     private static Move begin(TopologyBuilder next, PlannedMove plan, long nowMillis) {
         var move = Move.begun(next.nextMoveId(), plan, nowMillis);
-        next.begin(move).describe("%s", Descriptions.begun(move));
+        next.begin(move).describe("%s%s", Descriptions.begun(move), Descriptions.because(plan.reason()));
         return move;
     }
 

@@ -77,7 +77,9 @@ final class PrimaryRules {
                 "node " + node + " is not in the zones of the primaries of table '" + transfer.getTable()
                         + "'; choose a voter there, such as " + preferred + ", or change the zones with 'aitta region"
                         + " place'");
-        return next;
+        return partition.preferredPrimary().equals(node)
+                ? next
+                : next.update(partition.id(), placed -> placed.withPlacedByHand(true));
     }
 
     /**
@@ -86,7 +88,7 @@ final class PrimaryRules {
      */
     static TopologyBuilder prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
         // If a partition is named twice, the last preference counts.
-        var asked = new TreeMap<PartitionId, NodeId>();
+        var asked = new TreeMap<PartitionId, Preference>();
         for (Preference preference : prefer.preferences()) {
             PartitionInfo partition = Validation.partition(topology, preference.partition());
             Validation.node(topology, preference.primary());
@@ -97,13 +99,14 @@ final class PrimaryRules {
                     "node " + preference.primary() + " holds " + Validation.name(partition.id())
                             + " as a learner, which cannot be primary; choose a voter: "
                             + Validation.names(partition.voters()));
-            asked.put(preference.partition(), preference.primary());
+            asked.put(preference.partition(), preference);
         }
         var next = topology.toBuilder();
-        asked.forEach((id, node) -> {
+        asked.forEach((id, preference) -> {
+            NodeId node = preference.primary();
             if (!topology.partition(id).orElseThrow().preferredPrimary().equals(node)) {
                 next.update(id, partition -> partition.withOrder(node, 0))
-                        .describe("%s prefers node %s as its primary", Descriptions.of(id), node);
+                        .describe("%s prefers node %s as its primary%s", Descriptions.of(id), node, Descriptions.because(preference.reason()));
             }
         });
         return next;

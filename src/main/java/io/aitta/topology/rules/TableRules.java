@@ -356,7 +356,13 @@ final class TableRules {
         Collection<TableInfo> tables = rebalance.getTable().isEmpty()
                 ? topology.tables()
                 : List.of(Validation.ordinaryTable(topology, rebalance.getTable(), "balanced"));
-        return setBalanceDue(topology.toBuilder(), tables, true);
+        var next = topology.toBuilder();
+        tables.stream()
+                .flatMap(table -> topology.groupsOf(table.name()).stream())
+                .filter(PartitionInfo::isPlacedByHand)
+                .forEach(partition -> next.update(partition.id(), placed -> placed.withPlacedByHand(false))
+                        .describe("%s is no longer placed by hand", Descriptions.of(partition.id())));
+        return setBalanceDue(next, tables, true);
     }
 
     /** Marks tables as due for balancing, or as balanced. System tables are never balanced. */

@@ -124,7 +124,7 @@ class CheckServiceTest {
                     live,
                     SplitSettings.DEFAULT,
                     () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(
-                            view.current().epoch().value() - planAge, planned, shortages)));
+                            view.current().epoch().value() - planAge, planned, shortages, "")));
             return Responses.done(checks.checkCluster(request, Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);

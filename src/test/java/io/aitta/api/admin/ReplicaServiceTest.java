@@ -93,7 +93,7 @@ class ReplicaServiceTest {
             new TopologyMessageCache(view, nodes),
             live,
             () -> CompletableFuture.completedFuture(
-                    new OrchestratorReply.Status(view.current().epoch().value(), OptionalInt.of(5), List.of())));
+                    new OrchestratorReply.Status(view.current().epoch().value(), OptionalInt.of(5), List.of(), "")));
 
     // ---- state of partitions ------------------------------------------------------------------------------------
 

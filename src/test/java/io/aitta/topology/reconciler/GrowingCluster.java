@@ -2,6 +2,8 @@ package io.aitta.topology.reconciler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.function.BiFunction;
+import io.aitta.topology.balancer.Planner;
 import com.google.protobuf.Message;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
@@ -36,7 +38,11 @@ import java.util.stream.Collectors;
 
 /** Runs the real reconciler and rules in virtual time, over groups in which each move and election takes one step. */
 final class GrowingCluster {
-    private static final long STEP_NANOS = 5_000_000_000L;
+    long stepNanos = 5_000_000_000L;
+    /** Changes the measurements as a whole. */
+    UnaryOperator<ClusterUsage> reported = usage -> usage;
+    /** The planner of the next orchestrator. */
+    BiFunction<Topology, Planner.Conditions, Planner.Plan> planner = Planner::plan;
 
     final Map<String, Long> tableBytes = new HashMap<>();
     final Set<NodeId> down = new HashSet<>();
@@ -56,8 +62,12 @@ final class GrowingCluster {
     private long now;
 
     GrowingCluster(SplitPolicy.Settings splits) {
-        settings = new Reconciler.Settings(1_000, 1_000, 4, 1L << 60, 0, 1L << 60, 1L << 60, true, splits);
-        var nodes = List.of(node(1), node(2), node(3));
+        this(new Reconciler.Settings(1_000, 1_000, 4, 1L << 60, 0, 1L << 60, 1L << 60, true, splits), List.of(node(1), node(2), node(3)));
+    }
+
+    /** @param nodes the first three nodes */
+    GrowingCluster(Reconciler.Settings settings, List<NodeInfo> nodes) {
+        this.settings = settings;
         topology = Topology.EMPTY;
         apply(new TopologyCommand.BootstrapCluster(
                 "c", nodes, nodes.stream().map(NodeInfo::id).toList(), 3, table("default", OptionalInt.empty()), 3));
@@ -73,7 +83,7 @@ final class GrowingCluster {
     }
 
     void newOrchestrator() {
-        reconciler = new Reconciler(settings);
+        reconciler = new Reconciler(settings, planner);
     }
 
     void create(String table, long bytes) {
@@ -91,7 +101,7 @@ final class GrowingCluster {
         apply(new TopologyCommand.ByAdmin(command, up(), 3, 0));
     }
 
-    private void apply(TopologyCommand command) {
+    void apply(TopologyCommand command) {
         apply(List.of(command));
     }
 
@@ -155,7 +165,7 @@ final class GrowingCluster {
     }
 
     void decide() {
-        now += STEP_NANOS;
+        now += stepNanos;
         var reports = new HashMap<PartitionId, PartitionReport>();
         var usages = new HashMap<PartitionId, PartitionUsage>();
         for (PartitionInfo partition : topology.partitions()) {
@@ -192,7 +202,7 @@ final class GrowingCluster {
         reports.keySet().removeAll(topology.moves().byPartition().keySet());
         var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling);
         long begin = System.nanoTime();
-        var actions = reconciler.decide(topology, up(), Set.of(), usage, reports, now, 0);
+        var actions = reconciler.decide(topology, up(), Set.of(), reported.apply(usage), reports, now, 0);
         decisionMillis.add((System.nanoTime() - begin) / 1_000_000);
         apply(actions.writes());
     }

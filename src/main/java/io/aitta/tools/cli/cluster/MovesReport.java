@@ -1,5 +1,6 @@
 package io.aitta.tools.cli.cluster;
 
+import java.util.stream.Stream;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
@@ -157,14 +158,19 @@ final class MovesReport {
         return Durations.format(Duration.ofMillis(millis < 10_000 ? millis : millis / 1_000 * 1_000));
     }
 
-    /** Returns the table of planned moves; empty if there are none. */
+    /** Returns the table of planned transfers and moves, and the state of the balance; empty if there are neither. */
     static String plan(RebalanceResponse plan) {
-        return plan.getMovesCount() == 0
+        var changes = Stream.concat(
+                        plan.getTransfersList().stream().map(transfer -> transfer.toBuilder().setFrom("primary " + transfer.getFrom()).build()),
+                        plan.getMovesList().stream())
+                .toList();
+        String table = changes.isEmpty()
                 ? ""
                 : new TextTable<PlannedMove>()
                         .column("PARTITION", move -> PartitionId.label(move.getTable(), move.getPartition()))
                         .column("MOVE", move -> move(move.getFrom(), move.getTo(), move.getLearner()))
-                        .column("CAUSE", PlannedMove::getCause)
-                        .of(plan.getMovesList());
+                        .column("CAUSE", move -> move.hasReason() ? move.getReason() : Text.label(move.getCause()))
+                        .of(changes);
+        return plan.hasBalance() ? table + plan.getBalance() + "\n" : table;
     }
 }

@@ -11,14 +11,16 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Spreads replicas evenly over the nodes. */
+/** Balances the nodes now, or shows what that would move. */
 @Command(
         name = "rebalance",
         description = {
-            "Spreads replicas evenly over the nodes, with as few moves as possible.",
-            "Prints the moves. They run in the background, without an effect on clients. The cluster "
-                    + "also rebalances itself when nodes join, leave or change their weight, but only this command "
-                    + "moves replicas that were placed by hand. With --table, only the replicas of that table move."
+            "Balances the nodes' CPU time and bytes, and then their numbers of replicas.",
+            "Prints the primary transfers and moves with their reasons, or why there are none. They run in the "
+                    + "background, without an effect on clients. The cluster also balances itself, but this command "
+                    + "does not wait to see whether an imbalance lasts, and includes partitions that were placed by hand. "
+                    + "A partition that was moved for its cost in the last 30 minutes may be listed, but stays. "
+                    + "With --table, only the replicas of that table move."
         },
         footer = {"  aitta rebalance --dry-run", "  aitta rebalance --table users --wait", "  aitta rebalance pause"})
 @JsonResponse(RebalanceResponse.class)
@@ -76,8 +78,8 @@ final class RebalanceCommand extends AdminCliCommand {
         }
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(true);
         RebalanceResponse rest = admin().rebalance(request.build());
-        return rest.getMovesCount() == 0
-                ? Status.done(rest)
-                : Status.pending(rest.getMovesCount() + " moves have not begun");
+        // Costs keep changing, and only the orchestrator knows which partitions rest. It has no such moves left.
+        long left = rest.getMovesList().stream().filter(move -> !move.hasReason()).count();
+        return left == 0 ? Status.done(rest) : Status.pending(left + " moves have not begun");
     }
 }

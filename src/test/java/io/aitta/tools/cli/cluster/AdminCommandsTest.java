@@ -365,7 +365,21 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(json("rebalance", "--table", "users"))
                 .hasToString(
                         "{\"epoch\":\"50\",\"moves\":[{\"table\":\"users\",\"partition\":3,\"from\":\"n1\",\"to\":\"n4\","
-                                + "\"cause\":\"MOVE_CAUSE_BALANCE\",\"learner\":false}],\"primaries_to_transfer\":1}");
+                                + "\"cause\":\"MOVE_CAUSE_BALANCE\",\"learner\":false}],\"primaries_to_transfer\":1,\"transfers\":[]}");
+        String busy = "node n1 has 180 % of its share of CPU time";
+        proxy.stub(RebalanceRequest.class, plan.toBuilder()
+                .addTransfers(PlannedMove.newBuilder().setTable("hot").setFrom("n1").setTo("n2").setReason(busy))
+                .setBalance(busy + ": changes are planned")
+                .build());
+        shell.run("rebalance", "--dry-run")
+                .prints(
+                        """
+                PARTITION  MOVE              CAUSE
+                hot/0      primary n1 -> n2  node n1 has 180 % of its share of CPU time
+                users/3    n1 -> n4          balance
+                node n1 has 180 % of its share of CPU time: changes are planned
+                1 moves, 1 primaries to transfer, epoch 50; nothing was done
+                """);
         proxy.stub(RebalanceRequest.class, q -> q.getDryRun() ? nothing : plan);
         proxy.stub(
                 ListMigrationsRequest.class,
@@ -380,7 +394,7 @@ class AdminCommandsTest extends SingleNodeFixture {
                 .toList();
         assertThat(asked)
                 .extracting(RebalanceRequest::getDryRun)
-                .startsWith(true, false, false)
+                .startsWith(true, false, true, false)
                 .endsWith(true);
         assertThat(asked).extracting(RebalanceRequest::getTable).startsWith("", "users", "");
         proxy.stub(RebalanceRequest.class, plan);

@@ -1,0 +1,112 @@
+package io.aitta.topology.reconciler;
+
+import static java.util.concurrent.TimeUnit.MINUTES;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.balancer.Costs;
+import io.aitta.topology.balancer.Imbalance;
+import io.aitta.topology.balancer.Planner;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * What the balancer remembers between plans: the last measurements, how long each imbalance has lasted, and which
+ * partitions rest. A new orchestrator remembers nothing, so it waits before it changes anything. Not thread-safe.
+ */
+public final class CostHistory {
+    /** How often the balance is reviewed. A review is a new plan. */
+    static final long REVIEW_NANOS = SECONDS.toNanos(20);
+
+    /** How long a partition is left alone after it was changed for its cost. */
+    static final long REST_NANOS = MINUTES.toNanos(30);
+
+    /**
+     * How long a measurement stands in for missing ones. A new primary needs minutes for its first average, and until
+     * then the balancer could not use any of the partition's nodes.
+     */
+    private static final long MEMORY_NANOS = MINUTES.toNanos(5);
+
+    private record MeasuredNode(Costs.Capacity capacity, long atNanos) {}
+
+    private record MeasuredPartition(SlotRange slots, Costs.Cost cost, long atNanos) {}
+
+    private final boolean automatic;
+    private final Map<NodeId, MeasuredNode> nodes = new HashMap<>();
+    private final Map<PartitionId, MeasuredPartition> partitions = new HashMap<>();
+    private final Map<Imbalance, Long> sinceNanos = new HashMap<>();
+    private final Map<PartitionId, Long> changedAtNanos = new HashMap<>();
+    /**
+     * For each planned change, how to recognize it in the topology. A partition rests only from then on: a plan that is
+     * made while the change is being written must find the same change again, instead of a second remedy.
+     */
+    private final Map<PartitionId, Predicate<PartitionInfo>> planned = new HashMap<>();
+
+    CostHistory(boolean automatic) {
+        this.automatic = automatic;
+    }
+
+    /** The costs by one measurement, without any history. */
+    public static Costs costsOf(Topology topology, ClusterUsage usage) {
+        return new CostHistory(true).update(topology, usage, 0);
+    }
+
+    /** Records a measurement, and returns the input for a plan. */
+    Costs update(Topology topology, ClusterUsage usage, long now) {
+        usage.nodes()
+                .forEach((id, node) ->
+                        nodes.put(id, new MeasuredNode(new Costs.Capacity(node.capacityBytes(), node.cores()), now)));
+        nodes.values().removeIf(node -> now - node.atNanos > MEMORY_NANOS);
+        usage.partitions().forEach((id, partition) -> partition.load().ifPresent(load -> {
+            long bytes = Math.max(partition.bytes(), usage.disks().bytesOf(id));
+            var cost = new Costs.Cost(bytes, load.primaryCores(), load.secondaryCores());
+            partitions.put(id, new MeasuredPartition(partition.slots(), cost, now));
+        }));
+        partitions.entrySet().removeIf(entry -> now - entry.getValue().atNanos > MEMORY_NANOS
+                || topology.partition(entry.getKey())
+                        .filter(partition -> partition.slots().equals(entry.getValue().slots))
+                        .isEmpty());
+        updateRests(topology, now);
+
+        var capacities = new HashMap<NodeId, Costs.Capacity>();
+        nodes.forEach((id, node) -> capacities.put(id, node.capacity));
+        var costs = new HashMap<PartitionId, Costs.Cost>();
+        partitions.forEach((id, partition) -> costs.put(id, partition.cost));
+        var lasted = new HashMap<Imbalance, Long>();
+        sinceNanos.forEach((imbalance, since) -> lasted.put(imbalance, now - since));
+        return new Costs(capacities, costs, lasted, changedAtNanos.keySet(), automatic);
+    }
+
+    private void updateRests(Topology topology, long now) {
+        planned.forEach((id, isMade) -> {
+            if (topology.partition(id).filter(isMade).isPresent()) {
+                changedAtNanos.put(id, now);
+            }
+        });
+        planned.clear();
+        // The rest begins when the move is over.
+        topology.moves().inProgress().forEach(move -> changedAtNanos.replace(move.partition(), now));
+        changedAtNanos.values().removeIf(changedAt -> now - changedAt >= REST_NANOS);
+    }
+
+    /** Records the plan that was made from the result of {@link #update}. */
+    void planned(Planner.Plan plan, long now) {
+        sinceNanos.keySet().retainAll(plan.imbalances());
+        plan.imbalances().forEach(imbalance -> sinceNanos.putIfAbsent(imbalance, now));
+        plan.moves().stream()
+                .filter(move -> !move.reason().isEmpty())
+                .forEach(move -> planned.put(
+                        move.partition(),
+                        partition -> move.to().filter(partition::isHeldBy).isPresent()));
+        plan.preferences().stream()
+                .filter(transfer -> !transfer.reason().isEmpty())
+                .forEach(transfer -> planned.put(
+                        transfer.partition(),
+                        partition -> partition.preferredPrimary().equals(transfer.primary())));
+    }
+}

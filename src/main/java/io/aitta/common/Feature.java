@@ -13,6 +13,9 @@ public enum Feature {
     /** Everything in release 0.5.0, which is always enabled. */
     BASE(5),
 
+    /** A merge can leave a table with several partitions. */
+    PARTIAL_MERGES(6),
+
     /** FT._SEAL names the topology epoch of its split, so that the seal ends if that split never begins. */
     SPLIT_SEAL_EPOCHS(6),
 

@@ -133,30 +133,30 @@ public record TableLoads(
 
     // ---- merges -------------------------------------------------------------------------------------------------
 
-    /** Copies the next runs of a merge. */
+    /** Copies the next runs of a merge into one of its partitions. */
     public CompletionStage<LoadProgress> copy(LoadRequest request, long deadlineNanos) {
         LoadInfo load = find(topology.get(), request.getTable(), request.getGeneration());
         var calls = new LoadCalls(partitions, deadlineNanos);
-        return calls.stateOf(partitionOf(load, 0).id()).thenCompose(state -> {
+        PartitionInfo target = partitionOf(load, request.getPartition());
+        return calls.stateOf(target.id()).thenCompose(state -> {
             if (state.getProgress().getIsComplete()) {
                 return completedFuture(state.getProgress());
             }
             var from = state.getLastRow().isEmpty()
-                    ? firstRowOf(SlotRange.ALL)
+                    ? firstRowOf(target.slots())
                     : ByteString.copyFrom(RowLayout.after(state.getLastRow().toByteArray()));
-            return readRun(load, from, calls)
+            return readRun(load, target, from, calls)
                     .thenCompose(
-                            first -> copy(load, first, state.getProgress().getTotals(), sizes.runsPerRequest(), calls));
+                            first -> copy(load, target, first, state.getProgress().getTotals(), sizes.runsPerRequest(), calls));
         });
     }
 
     /** Appends a run, and reads the next one meanwhile. */
     private CompletionStage<LoadProgress> copy(
-            LoadInfo load, RunResponse read, RowTotals after, int runs, LoadCalls calls) {
-        PartitionInfo target = partitionOf(load, 0);
+            LoadInfo load, PartitionInfo target, RunResponse read, RowTotals after, int runs, LoadCalls calls) {
         var run = check(read.getRun(), target, load, bytes -> {})
                 .setAfter(after)
-                .setIsLast(read.getNext().isEmpty());
+                .setIsLast(!hasMore(target, read));
         var appended = calls.send(target.id(), Operation.newBuilder().setRun(run));
         // An empty run does not count toward the request's limit. It records no progress, so if the request ended here,
         // the next request would read the same empty partitions again.
@@ -165,14 +165,23 @@ public record TableLoads(
             return appended;
         }
         var expected = RowCounter.sum(after, run.getTotals());
-        var next = readRun(load, read.getNext(), calls);
+        var next = readRun(load, target, read.getNext(), calls);
         return appended.thenCompose(progress -> progress.getTotals().equals(expected)
-                ? next.thenCompose(more -> copy(load, more, expected, left, calls))
+                ? next.thenCompose(more -> copy(load, target, more, expected, left, calls))
                 : completedFuture(progress));
     }
 
-    private CompletionStage<RunResponse> readRun(LoadInfo load, ByteString from, LoadCalls calls) {
-        return readSealed(load, RunRequest.newBuilder().setFrom(from).setMaxBytes(sizes.runBytes()), calls);
+    private CompletionStage<RunResponse> readRun(LoadInfo load, PartitionInfo target, ByteString from, LoadCalls calls) {
+        return readSealed(load, rowsOf(target, from).setMaxBytes(sizes.runBytes()), calls);
+    }
+
+    /** A request for the rows of a new partition. An old partition that serves it may own later buckets too. */
+    private static RunRequest.Builder rowsOf(PartitionInfo target, ByteString from) {
+        return RunRequest.newBuilder().setFrom(from).setEndBucket(target.slots().lastBucket() + 1);
+    }
+
+    private static boolean hasMore(PartitionInfo target, RunResponse read) {
+        return !read.getNext().isEmpty() && target.slots().contains(slotOf(read.getNext()));
     }
 
     /** Reads rows of the table that a merge copies. They no longer change: if they could, this seals the table first. */
@@ -209,21 +218,17 @@ public record TableLoads(
         PartitionInfo partition = partitionOf(load, request.getPartition());
         var from = request.getCursor().isEmpty() ? firstRowOf(partition.slots()) : request.getCursor();
         require(partition.slots().contains(slotOf(from)), "the cursor belongs to another partition");
-        var rows = RunRequest.newBuilder()
-                .setFrom(from)
+        var rows = rowsOf(partition, from)
                 .setMaxBytes(sizes.runBytes() * sizes.runsPerRequest())
                 .setOnlyTotals(true);
         var calls = new LoadCalls(partitions, deadlineNanos);
         var reading = request.getNode().isEmpty()
                 ? readSealed(load, rows, calls)
                 : readReplica(partition, request.getNode(), rows, calls);
-        return reading.thenApply(read -> {
-            boolean hasMore = !read.getNext().isEmpty() && partition.slots().contains(slotOf(read.getNext()));
-            return DigestRowsResponse.newBuilder()
-                    .setTotals(read.getTotals())
-                    .setCursor(hasMore ? read.getNext() : ByteString.EMPTY)
-                    .build();
-        });
+        return reading.thenApply(read -> DigestRowsResponse.newBuilder()
+                .setTotals(read.getTotals())
+                .setCursor(hasMore(partition, read) ? read.getNext() : ByteString.EMPTY)
+                .build());
     }
 
     private static CompletionStage<RunResponse> readReplica(

@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.common.Feature;
 import io.aitta.common.Release;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.BeginLoadRequest;
@@ -94,12 +95,16 @@ final class LoadRules {
     private static TopologyBuilder begin(Topology topology, LoadCommand command, ByAdmin now) {
         BeginLoadRequest begin = command.getBegin();
         String name = command.getTable();
+        if (Integer.compareUnsigned(begin.getPartitions(), 1) > 0) {
+            Validation.requireFeature(topology, Feature.PARTIAL_MERGES, "partitions");
+        }
         checkFields(begin);
         TableInfo defined = TableRules.define(
                 topology, begin.getDefinition().toBuilder().setName(name).build(), now);
         var resumed = topology.load(name)
                 .filter(load -> load.message().getMode() == begin.getMode()
-                        && load.source().equals(begin.getSource()));
+                        && load.source().equals(begin.getSource()))
+                .filter(load -> !load.isMerge() || load.table().partitions() == partitionsAfterMerge(begin));
         if (resumed.isPresent()) {
             // The command verifies the rows again, and the table must not stay sealed meanwhile.
             return abortSwitch(topology, new AbortSwitch(name, resumed.get().switchEpoch(), "the load was resumed"));
@@ -142,6 +147,11 @@ final class LoadRules {
                 "definition",
                 "a merge has none");
         Validation.rejectField(
+                begin.getMode() != LoadMode.LOAD_MODE_MERGE && begin.getPartitions() != 0,
+                ErrorReason.BAD_OPTION,
+                "partitions",
+                "it is only for a merge; other loads take the number from the definition");
+        Validation.rejectField(
                 !begin.getDescription().matches("\\P{Cntrl}{1," + MAX_DESCRIPTION_LENGTH + "}"),
                 ErrorReason.BAD_OPTION,
                 "description",
@@ -168,8 +178,18 @@ final class LoadRules {
                         ? defined.withReplicas(table.replicas()).placedLike(table)
                         : table)
                 .orElse(defined);
-        int partitions = begin.getMode() == LoadMode.LOAD_MODE_MERGE ? 1 : like.partitions();
+        int partitions = begin.getMode() == LoadMode.LOAD_MODE_MERGE ? partitionsAfterMerge(begin) : like.partitions();
+        Validation.rejectField(
+                Integer.compareUnsigned(partitions, like.partitions()) > 0,
+                ErrorReason.BAD_PARTITIONS,
+                "partitions",
+                "a merge can leave the table with 1 to " + like.partitions() + " partitions, not "
+                        + Integer.toUnsignedString(partitions) + "; 'aitta table split' adds partitions");
         return like.generation(defined.createdEpoch(), partitions, (int) recoveryEpoch, begin.getSource());
+    }
+
+    private static int partitionsAfterMerge(BeginLoadRequest begin) {
+        return begin.getPartitions() == 0 ? 1 : begin.getPartitions();
     }
 
     /** Counts each table with a load as it will be after its switch. */
@@ -235,7 +255,7 @@ final class LoadRules {
     private static TableInfo successorOf(TableInfo old, LoadInfo load) {
         TableInfo table = load.table().withReplicas(old.replicas()).placedLike(old);
         if (load.isMerge()) {
-            return table.withOptionsOf(old.withManualSplits());
+            return table.withOptionsOf(table.partitions() == 1 ? old.withManualSplits() : old);
         }
         return load.keepsOptions() ? table.withOptionsOf(old).withPartitionsWanted(old.partitionsWanted()) : table;
     }

@@ -50,7 +50,7 @@ final class SplitRules {
                 wanted < table.partitions(),
                 ErrorReason.BAD_PARTITIONS,
                 "table '" + name + "' can have " + table.partitions() + " to " + KeyHash.BUCKETS + " partitions, not "
-                        + wanted + "; 'aitta table merge' returns it to one");
+                        + wanted + "; 'aitta table merge' lowers the number");
         TableInfo changed = table.withPartitionsWanted(wanted);
         TableRules.checkLimits(topology, changed, ErrorReason.BAD_PARTITIONS);
         var next = topology.toBuilder();

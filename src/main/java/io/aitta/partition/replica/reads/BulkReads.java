@@ -6,6 +6,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowRun;
+import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
@@ -303,7 +304,13 @@ public final class BulkReads implements BulkReader {
         }
         var totals = new RowCounter();
         var run = new RowRun.Builder();
-        byte[] next = view.copyRows(from, request.getMaxBytes(), request.getOnlyTotals() ? totals : run);
+        RowSink sink = request.getOnlyTotals() ? totals : run;
+        int endBucket = request.getEndBucket() == 0 ? KeyHash.BUCKETS : request.getEndBucket();
+        byte[] next = view.copyRows(from, request.getMaxBytes(), (key, row) -> {
+            if (RowLayout.bucketOf(key) < endBucket) {
+                sink.put(key, row);
+            }
+        });
         if (request.getOnlyTotals()) {
             response.setTotals(totals.totals());
         } else {

@@ -2,6 +2,7 @@ package io.aitta.tools.cli.cluster;
 
 import io.aitta.client.AittaException;
 import io.aitta.common.Exceptions;
+import io.aitta.common.Feature;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadMode;
@@ -23,22 +24,28 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Returns a split table to one partition, by a load: see {@link TableLoader}. */
+/** Reduces the number of partitions of a table, by a load: see {@link TableLoader}. */
 @Command(
         name = "merge",
         description = {
-            "Returns a split table to one partition.",
+            "Reduces the number of partitions of a table.",
             "The cluster copies the table, verifies the copy, and then switches to it. Meanwhile the table serves reads, and "
-                    + "rejects writes. It keeps its name, options, keys and versions, and then splits only on command. "
-                    + "Each replica's node needs free space for the whole table.",
+                    + "rejects writes. It keeps its name, options, keys and versions. A table that is merged into one "
+                    + "partition then splits only on command. The nodes need free space for a second copy of the table.",
             "Ctrl-C or a failure cancels the merge. If the command is killed, the cluster cancels the merge after "
                     + "45 seconds. Until then, repeating the command resumes the merge."
         },
         footerHeading = """
             JSON: {"partitions","rows","bytes","millis"}
             """,
-        footer = "  aitta table merge default")
+        footer = {"  aitta table merge default", "  aitta table merge orders --partitions 4"})
 final class TableMergeCommand extends AdminCliCommand.ForTable {
+    @Option(
+            names = "--partitions",
+            paramLabel = "N",
+            description = "The number of partitions afterwards. Default: 1.")
+    private int partitions = 1;
+
     @Option(names = "--yes", description = "Do not ask before the writes are paused.")
     private boolean yes;
 
@@ -51,9 +58,14 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
 
     @Override
     int execute() {
+        if (partitions < 1) {
+            throw CommandException.badInput("--partitions must be at least 1, not " + partitions);
+        }
         Table old = describeTable(table).getTable();
-        if (old.getPartitions() == 1 && !old.hasMerge()) {
-            return printResult("table " + table + " has 1 partition already", () -> Json.of(new Result(1, 0, 0, 0)));
+        if (old.getPartitions() <= partitions && !old.hasMerge()) {
+            return printResult(
+                    "table " + table + " has " + Text.count(old.getPartitions(), "partition") + " already",
+                    () -> Json.of(new Result(old.getPartitions(), 0, 0, 0)));
         }
         if (!yes) {
             confirm("Table " + table + " rejects writes until the merge is complete.", table, "--yes");
@@ -63,9 +75,9 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
         progress.finish(copied.getKeys(), copied.getBytes());
         Duration took = progress.elapsed();
         return printResult(
-                "table " + table + " has 1 partition: copied " + Text.count(copied.getKeys(), "key") + " in "
+                "table " + table + " has " + Text.count(partitions, "partition") + ": copied " + Text.count(copied.getKeys(), "key") + " in "
                         + Durations.format(took),
-                () -> Json.of(new Result(1, copied.getKeys(), copied.getBytes(), took.toMillis())));
+                () -> Json.of(new Result(partitions, copied.getKeys(), copied.getBytes(), took.toMillis())));
     }
 
     @SuppressWarnings("try")
@@ -74,11 +86,17 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
                 .setTable(table)
                 .setMode(LoadMode.LOAD_MODE_MERGE)
                 .setReplacesEpoch(old.getCreatedEpoch())
-                .setDescription("merge")
+                .setPartitions(partitions)
+                .setDescription(partitions == 1 ? "merge" : "merge into " + partitions + " partitions")
                 .setSource(TableLoader.MERGE_SOURCE)
                 .build();
         var loader = TableLoader.begin(
                 LoadTarget.of(client()), request, new LoadDisplay(progress, this::warn), () -> isStopped);
+        if (loader.load().getPartitionsCount() != partitions) {
+            // An orchestrator of release 0.5.0 ignores the number.
+            cancel(loader);
+            throw CommandException.rejected(Feature.PARTIAL_MERGES.notEnabled("--partitions"));
+        }
         try (var interrupts = InterruptHandler.onCtrlC(() -> isStopped = true)) {
             RowTotals copied = loader.merge();
             loader.finish(List.of());

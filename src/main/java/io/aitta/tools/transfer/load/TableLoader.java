@@ -215,17 +215,24 @@ public final class TableLoader {
         }
     }
 
-    /** Lets the cluster copy the table into the load's one partition, and verifies the replicas. Returns the table's totals. */
+    /** Lets the cluster copy the table into the load's partitions, and verifies the replicas. Returns the table's totals. */
     public RowTotals merge() {
-        var copied = LoadProgress.getDefaultInstance();
+        var expected = new HashMap<Integer, RowTotals>();
         try {
-            while (!copied.getIsComplete()) {
-                copied = report(load.getPartitions(0), workers.retry(RETRY_TIME, () -> target.copy(id())));
-            }
+            load.getPartitionsList().forEach(partition -> expected.put(partition.getPartition(), copy(partition)));
         } catch (AittaException failure) {
             throw cancelIfDiskIsFull(failure);
         }
-        return verify(Map.of(0, copied.getTotals()));
+        return verify(expected);
+    }
+
+    private RowTotals copy(Partition partition) {
+        var request = id().toBuilder().setPartition(partition.getPartition()).build();
+        var copied = LoadProgress.getDefaultInstance();
+        while (!copied.getIsComplete()) {
+            copied = report(partition, workers.retry(RETRY_TIME, () -> target.copy(request)));
+        }
+        return copied.getTotals();
     }
 
     /** A full disk rejects the writes of all tables, so the load must give its space back. */

@@ -63,9 +63,9 @@ final class Verification {
             partition
                     .getReplicasList()
                     .forEach(replica -> copies.add(new Copy(partition.getPartition(), replica.getNode())));
-        }
-        if (isMerge()) {
-            copies.add(new Copy(0, MERGED_TABLE));
+            if (isMerge()) {
+                copies.add(new Copy(partition.getPartition(), MERGED_TABLE));
+            }
         }
     }
 

@@ -115,6 +115,29 @@ class LoadTest extends SingleNodeFixture {
     }
 
     @Test
+    void aMergeIntoSeveralPartitionsKeepsAllKeysAlthoughTheOldRangesDiffer() {
+        redis.fill();
+        IntStream.range(0, 200).forEach(i -> redis.run("SET key-" + i + " " + i));
+        splitTable(TABLE, 4);
+        var before = redis.content();
+        var intoThree = request(LoadMode.LOAD_MODE_MERGE).setPartitions(3).build();
+        TableLoader.begin(node, intoThree, new TableLoader.Listener() {}, () -> false)
+                .merge();
+
+        assertThat(shell.runLine("table merge 7 --partitions 2 --yes").err()).contains("unfinished merge");
+        assertThat(run("table merge 7 --partitions 3 --yes"))
+                .startsWith("table 7 has 3 partitions: copied " + before.size() + " keys");
+        assertThat(redis.content()).isEqualTo(before);
+        redis.run("MSET a 3 b 4");
+        assertThat(redis.run("MGET a b")).hasToString("[3, 4]");
+        assertThat(run("table merge 7 --partitions 8")).contains("3 partitions already");
+        assertThat(shell.runLine("table merge 7 --partitions 0").err()).contains("at least 1");
+        assertThatThrownBy(() -> node.begin(
+                        request(LoadMode.LOAD_MODE_MERGE).setPartitions(4).build()))
+                .hasMessageContaining("1 to 3 partitions, not 4");
+    }
+
+    @Test
     void blockedCommandsContinueInTheNextGeneration() throws Exception {
         redis.run("XGROUP CREATE stream workers $ MKSTREAM");
         var threads = Executors.newCachedThreadPool();

@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import com.typesafe.config.Config;
+import io.aitta.partition.agent.UsageMeter;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.ConfigSection;
 import io.aitta.topology.reconciler.LoadSupervisor;
@@ -63,6 +64,8 @@ public record OrchestratorSettings(
         var orchestrator = ConfigSection.of(config, "aitta.orchestrator");
         int metaReplicas = meta.integer("replicas", 1, TopologyState.MAX_REPLICAS);
         meta.require(metaReplicas % 2 == 1, "replicas", "an odd number; one less is just as safe");
+        // The node's agent reads this setting when it starts, which is too late for a clear error.
+        UsageMeter.loadWindow(config);
         return new OrchestratorSettings(
                 config.getStringList("aitta.node.seeds"),
                 ConfigSection.of(config, "aitta.bootstrap").integer("expect-nodes", 1, 1_000),
@@ -100,7 +103,6 @@ public record OrchestratorSettings(
         return new SplitPolicy.Settings(
                 split.flag("auto"),
                 split.longBytes("max-size", 1 << 20, 1L << 50),
-                split.longBytes("spread-size", 256 << 10, 1L << 50),
                 split.number("max-busy", 0.1, 1),
                 split.duration("busy-for", Duration.ofSeconds(15), Duration.ofDays(1))
                         .toNanos(),

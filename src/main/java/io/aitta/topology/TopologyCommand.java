@@ -6,6 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CreateTableRequest;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 
 /** A request to change the topology. */
@@ -79,7 +80,7 @@ public sealed interface TopologyCommand {
     record BeginMoves(Topology basis, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
 
     /**
-     * Splits each of these partitions in half. Partitions that may not split now are skipped. Rejected with STALE_EPOCH
+     * Splits each of these partitions in two. Partitions that may not split now are skipped. Rejected with STALE_EPOCH
      * if {@code expected} is not the current epoch.
      *
      * @param balance whether a table is marked as due for balancing after the last of its wanted splits
@@ -87,10 +88,11 @@ public sealed interface TopologyCommand {
     record BeginSplits(Epoch expected, List<PlannedSplit> splits, boolean balance) implements TopologyCommand {}
 
     /**
-     * @param goal the number of partitions that the table should reach; 0 if this split is not one of a series
+     * @param bucket the first bucket of the new partition. The slots are halved if it is empty, or would leave one of the
+     *     partitions without a bucket
      * @param reason a phrase for the topology's history, such as "for its load"
      */
-    record PlannedSplit(PartitionId partition, int goal, String reason) {}
+    record PlannedSplit(PartitionId partition, OptionalInt bucket, String reason) {}
 
     /**
      * Cancels a move that cannot finish, for example because its target node has been unreachable for too long. Unlike

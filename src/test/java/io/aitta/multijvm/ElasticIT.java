@@ -10,6 +10,7 @@ import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.SplitTableRequest;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -44,7 +45,6 @@ class ElasticIT {
                         .with(
                                 "aitta.orchestrator.repair-after=3s",
                                 "aitta.orchestrator.return-primary-after=2s",
-                                "aitta.split.spread-size=256 KiB",
                                 "aitta.table.default-partitions=2"))
                 .start();
         var commands = new AdminCommands(cluster);
@@ -64,6 +64,12 @@ class ElasticIT {
             bench.during("grows from 3 to 6 nodes", () -> {
                 // One at a time: on two cores, JVMs that start together starve the running nodes.
                 IntStream.range(0, 3).forEach(added -> cluster.grow(1));
+                cluster.client(DEADLINE)
+                        .admin()
+                        .splitTable(SplitTableRequest.newBuilder()
+                                .setName("bench")
+                                .setPartitions(16)
+                                .build());
                 awaitEven(cluster);
                 commands.awaitSettled();
             });
@@ -108,7 +114,7 @@ class ElasticIT {
         }
     }
 
-    /** Writes 8 MiB, enough to spread over six nodes. */
+    /** Writes 8 MiB, so that moves have something to copy. */
     private void fill(Cluster cluster) {
         var table = cluster.client(DEADLINE).table("bench");
         var value = new byte[2_048];

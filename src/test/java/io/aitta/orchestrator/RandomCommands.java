@@ -77,7 +77,7 @@ final class RandomCommands {
                         new TopologyCommand.BeginSplits(
                                 expected(),
                                 some(() ->
-                                        new TopologyCommand.PlannedSplit(partition(), random.nextInt(5), "at random")),
+                                        new TopologyCommand.PlannedSplit(partition(), OptionalInt.of(48 * random.nextInt(5)), "at random")),
                                 true);
                     case 0 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
                     case 1 -> new TopologyCommand.ReportBalanced(expected(), some(this::table));

@@ -21,6 +21,7 @@ import io.aitta.topology.rules.Topologies;
 import io.aitta.topology.rules.TopologyDriver;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -57,7 +58,7 @@ class SplitSealsTest {
     }
 
     private BeginSplits split() {
-        return new BeginSplits(planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, 0, "")), false);
+        return new BeginSplits(planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, OptionalInt.empty(), "")), false);
     }
 
     /** The command that is sent to the partition, whose response is lost. */

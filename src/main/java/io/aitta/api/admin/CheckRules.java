@@ -721,6 +721,9 @@ final class CheckRules {
             add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + state)
                     .setTable(table.name());
         }
+        SplitPolicy.mergeAdvice(cluster.splits(), cluster.topology(), table, cluster.reports().usage())
+                .ifPresent(advice -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + advice)
+                        .setTable(table.name()));
         for (PartitionInfo partition : cluster.topology().groupsOf(table.name())) {
             partition
                     .splittingFrom()
@@ -732,7 +735,8 @@ final class CheckRules {
                                     cluster.splits(),
                                     table,
                                     usage,
-                                    cluster.reports().usage().crossingIfSplit(usage))))
+                                    cluster.reports().usage().crossingIfSplit(usage))
+                                    .or(() -> SplitPolicy.hotBucket(usage, cluster.reports().usage()))))
                     .ifPresent(
                             what -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, name(partition.message()) + " " + what)
                                     .setTable(table.name())

@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -90,7 +91,11 @@ record InfoService(
                                             CrossPartitionReports.combined(table.getName(), reported.values()));
                                 }
                             });
-                    nodes.forEach(node -> response.addNodes(report.node(node)));
+                    for (var node : nodes) {
+                        var status = response.addNodesBuilder().mergeFrom(report.node(node));
+                        Optional.ofNullable(reports.usage().nodes().get(new NodeId(node.getId())))
+                                .ifPresent(usage -> status.setLoadShare(usage.loadShare()).setBytesShare(usage.bytesShare()));
+                    }
                     if (request.getHistory()) {
                         response.addAllHistory(
                                 InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));

@@ -182,7 +182,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 node.topology(),
                 node.metrics(),
                 node.bytesAboveReserve(),
-                RoundExecutor.Configurator.threads(dispatcher));
+                RoundExecutor.Configurator.threads(dispatcher),
+                UsageMeter.loadWindow(context.getSystem().settings().config()));
         this.diskUsage = new DiskUsageMeter(
                 replicas,
                 node.store(),

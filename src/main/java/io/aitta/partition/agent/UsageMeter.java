@@ -4,30 +4,40 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Maps;
 import com.sun.management.OperatingSystemMXBean;
+import com.typesafe.config.Config;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.platform.config.ConfigSection;
 import io.aitta.platform.metrics.Metrics;
+import io.aitta.platform.metrics.ProcessResources;
+import io.aitta.platform.metrics.SlidingWindow;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.PrimaryUsage;
 import io.aitta.proto.record.v1.UsageReport;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.reconciler.ClusterUsage;
 import io.aitta.topology.reconciler.IndexReadiness;
+import io.aitta.topology.reconciler.NodeUsage;
+import io.aitta.topology.reconciler.PartitionLoad;
 import io.aitta.topology.reconciler.PartitionUsage;
 import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -51,12 +61,27 @@ public final class UsageMeter {
      */
     private static final double FREE_THREAD = 0.75;
 
+    /** The load window advances in this many steps. */
+    private static final int STEPS_PER_WINDOW = 6;
+
+    /**
+     * The replicas are charged with the CPU time of the process, but with at most this multiple of their estimates.
+     * Otherwise a replica with hardly any requests would be charged with all background work.
+     */
+    private static final double MAX_SCALE = 2;
+
     private final LocalReplicas replicas;
     private final Store store;
     private final Supplier<Topology> topology;
     private final Metrics metrics;
     private final LongSupplier bytesAboveReserve;
     private final int replicaThreads;
+    private final long windowNanos;
+    private final SlidingWindow<Long> cpuNanos;
+    private long nextStepNanos;
+
+    /** See {@link NodeUsage#cores}. Read in each step, because a quota can change. */
+    private double cores;
 
     /**
      * The number of idle cores, averaged over a few seconds. It is measured for the whole machine or container, because
@@ -70,13 +95,23 @@ public final class UsageMeter {
             Supplier<Topology> topology,
             Metrics metrics,
             LongSupplier bytesAboveReserve,
-            int replicaThreads) {
+            int replicaThreads,
+            Duration loadWindow) {
         this.replicas = replicas;
         this.store = store;
         this.topology = topology;
         this.metrics = metrics;
         this.bytesAboveReserve = bytesAboveReserve;
         this.replicaThreads = replicaThreads;
+        this.windowNanos = loadWindow.toNanos();
+        this.cpuNanos = new SlidingWindow<>(windowNanos);
+        this.nextStepNanos = System.nanoTime();
+    }
+
+    /** @throws io.aitta.platform.config.ConfigException if the setting is out of range */
+    public static Duration loadWindow(Config config) {
+        return ConfigSection.of(config, "aitta.orchestrator")
+                .duration("load-window", Duration.ofSeconds(5), Duration.ofHours(1));
     }
 
     /** Samples the traffic of the replicas and the usage of the CPUs. Call it about once a second. */
@@ -87,6 +122,27 @@ public final class UsageMeter {
             // An unknown CPU usage is negative or NaN.
             idleCores += ((load >= 0 ? (1 - load) * system.getAvailableProcessors() : 0) - idleCores) / 4;
         }
+        if (nowNanos - nextStepNanos >= 0) {
+            nextStepNanos = nowNanos + windowNanos / STEPS_PER_WINDOW;
+            advanceLoadWindow(nowNanos);
+        }
+    }
+
+    private void advanceLoadWindow(long nowNanos) {
+        cores = ProcessResources.cores();
+        cpuNanos.sample(nowNanos, ProcessResources.cpuNanos());
+        // A sample of a key loses nine tenths of its weight within one window.
+        double kept = Math.pow(0.1, 1.0 / STEPS_PER_WINDOW);
+        for (var replica : replicas.all()) {
+            replica.cost().sample(nowNanos, windowNanos, replica.isPrimary() ? replica.slots() : null, kept);
+        }
+        if (cpuNanos.isFull()) {
+            nodeOf(usage()).ifPresent(node -> metrics.shares().set(node.loadShare(), node.bytesShare()));
+        }
+    }
+
+    private double usedCores() {
+        return cpuNanos.perSecond(Long::longValue) / 1e9;
     }
 
     UsageReport usage() {
@@ -119,6 +175,9 @@ public final class UsageMeter {
         double busyThreads = replicas.all().stream()
                 .mapToDouble(replica -> replica.traffic().busy())
                 .sum();
+        if (cpuNanos.isFull()) {
+            report.getCpuBuilder().setCores(cores).setUsedCores(usedCores());
+        }
         return report.setBytesAboveReserve(bytesAboveReserve.getAsLong())
                 .setStoredBytes(stored)
                 .setIdleCore(idleCores >= 1 && replicaThreads - busyThreads >= FREE_THREAD)
@@ -139,24 +198,41 @@ public final class UsageMeter {
 
     private Map<String, PrimaryUsage> primaries(Map<LocalReplica, SlotRange> owned, Map<PartitionId, Long> sizes) {
         ToLongFunction<LocalReplica> size = replica -> sizes.getOrDefault(replica.id(), 0L);
+        double nominal = replicas.all().stream()
+                .mapToDouble(replica -> replica.cost().nominalCores())
+                .sum();
+        double scale = nominal > 0 ? Math.min(MAX_SCALE, usedCores() / nominal) : 1;
         return owned.keySet().stream()
                 .sorted(Comparator.comparingLong(size).reversed())
                 .limit(MAX_PRIMARIES)
                 .collect(Collectors.toMap(
                         replica -> replica.id().encoded(),
-                        replica -> primary(replica, requireNonNull(owned.get(replica)), size.applyAsLong(replica))));
+                        replica -> primary(replica, requireNonNull(owned.get(replica)), size.applyAsLong(replica), scale)));
     }
 
-    private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes) {
-        // Finding the largest bucket takes a lookup in the indexes of all RocksDB levels for each bucket, and only
+    private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes, double scale) {
+        // Finding the sizes of the buckets takes a lookup in the indexes of all RocksDB levels for each bucket, and only
         // matters for splits.
         boolean needsBuckets = bytes > NEGLIGIBLE_BYTES && isSharded(replica.id());
+        long[] buckets = needsBuckets ? store.bucketBytes(replica.id()) : new long[0];
         var usage = PrimaryUsage.newBuilder()
                 .setFirstSlot(slots.first())
                 .setLastSlot(slots.last())
                 .setBytes(bytes)
-                .setLargestBucketBytes(needsBuckets ? store.largestBucketBytes(replica.id()) : 0)
+                .setLargestBucketBytes(Arrays.stream(buckets).max().orElse(0))
                 .setBusy(replica.traffic().busy());
+        // The numbers differ if the partition has split since its slots were read.
+        if (buckets.length == SplitPoints.buckets(slots)) {
+            SplitPoints.halving(slots, Arrays.stream(buckets).asDoubleStream().toArray())
+                    .ifPresent(usage::setMiddleBucket);
+        }
+        replica.cost().load(slots, scale).ifPresent(load -> {
+            var reported = usage.getLoadBuilder()
+                    .setPrimaryCores((float) load.primaryCores())
+                    .setSecondaryCores((float) load.secondaryCores())
+                    .setMiddleBucket(load.middleBucket().orElse(0));
+            load.hot().ifPresent(hot -> reported.setHotBucket(hot.bucket()).setHotPercent(hot.percent()));
+        });
         // The traffic of a coordinator does not depend on where its keys are.
         replica.traffic().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
                 .setSlot(hot.slot())
@@ -180,6 +256,7 @@ public final class UsageMeter {
         var requests = new HashMap<String, Long>();
         var straddling = new HashMap<PartitionId, Long>();
         var unready = new HashMap<PartitionId, Map<NodeId, Long>>();
+        var nodes = new HashMap<NodeId, NodeUsage>();
         Maps.filterValues(reports, NodeReport::hasUsage).forEach((node, report) -> {
             UsageReport usage = report.getUsage();
             available.put(node, DiskCapacity.available(usage.getBytesAboveReserve(), usage.getStoredBytes()));
@@ -194,6 +271,7 @@ public final class UsageMeter {
             usage.getIndexesUnreadyMillisMap()
                     .forEach((id, millis) -> unready.computeIfAbsent(PartitionId.parse(id), first -> new HashMap<>())
                             .put(node, millis));
+            nodeOf(usage).ifPresent(measured -> nodes.put(node, measured));
             if (usage.getIdleCore()) {
                 withIdleCore.add(node);
             }
@@ -202,7 +280,15 @@ public final class UsageMeter {
         straddling.forEach(
                 (id, count) -> shares.put(id, (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L))));
         return new ClusterUsage(
-                new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready));
+                new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready), nodes);
+    }
+
+    private static Optional<NodeUsage> nodeOf(UsageReport usage) {
+        long stored = usage.getStoredBytes();
+        return Optional.of(usage.getCpu())
+                .filter(cpu -> cpu.getCores() > 0)
+                .map(cpu -> new NodeUsage(
+                        stored + Math.max(0, usage.getBytesAboveReserve()), stored, cpu.getCores(), cpu.getUsedCores()));
     }
 
     private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {
@@ -215,6 +301,23 @@ public final class UsageMeter {
                 usage.getBusy(),
                 usage.hasHot()
                         ? Optional.of(new PartitionUsage.HotSlot(hot.getSlot(), hot.getPercent()))
+                        : Optional.empty(),
+                bucket(usage.getMiddleBucket()),
+                usage.hasLoad() ? Optional.of(of(usage.getLoad())) : Optional.empty());
+    }
+
+    private static PartitionLoad of(PrimaryUsage.Load load) {
+        return new PartitionLoad(
+                load.getPrimaryCores(),
+                load.getSecondaryCores(),
+                bucket(load.getMiddleBucket()),
+                load.getHotPercent() > 0
+                        ? Optional.of(new PartitionLoad.HotBucket(load.getHotBucket(), load.getHotPercent()))
                         : Optional.empty());
+    }
+
+    /** No upper half begins with bucket 0, so a report has 0 for an unknown middle. */
+    private static OptionalInt bucket(int middle) {
+        return middle == 0 ? OptionalInt.empty() : OptionalInt.of(middle);
     }
 }

@@ -12,6 +12,7 @@ import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
+import io.aitta.partition.replica.flow.ReplicaCost;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WriteLimit;
 import io.aitta.partition.replica.flow.WriteThrottle;
@@ -191,6 +192,10 @@ public final class LocalReplica implements SnapshotSource {
 
     public WriteTraffic traffic() {
         return traffic;
+    }
+
+    public ReplicaCost cost() {
+        return reads.cost;
     }
 
     // ---- the actors ---------------------------------------------------------------------------------------------

@@ -164,7 +164,9 @@ class PartitionProposer implements Proposer {
         result.deliveries().forEach((lane, outcome) -> proposal.writes()
                 .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
         polls.keySet().removeIf(lane -> !current.hasLane(lane));
-        local.traffic().evaluated(operations, beginNanos, System.nanoTime());
+        long evaluatedNanos = System.nanoTime();
+        local.traffic().evaluated(operations, beginNanos, evaluatedNanos);
+        local.cost().evaluated(operations, evaluatedNanos - beginNanos);
         return proposal;
     }
 

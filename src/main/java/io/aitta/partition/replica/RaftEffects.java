@@ -126,7 +126,9 @@ final class RaftEffects {
                 applyToStore(entry);
                 return null;
             });
-            local.traffic().worked(System.nanoTime() - beginNanos);
+            long nanos = System.nanoTime() - beginNanos;
+            local.traffic().worked(nanos);
+            local.cost().applied(nanos);
             inFlight.applied(index, entry.term());
         }
         if (!owned.equals(local.slots())) {

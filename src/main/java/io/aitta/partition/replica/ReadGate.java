@@ -19,6 +19,7 @@ import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.RequestWatch;
 import io.aitta.partition.replica.cold.ColdReads;
+import io.aitta.partition.replica.flow.ReplicaCost;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
@@ -83,6 +84,7 @@ public final class ReadGate {
             Math.max(2, Math.min(16, Runtime.getRuntime().availableProcessors()));
 
     final AppliedRemovals removals;
+    final ReplicaCost cost;
 
     private final NodeId self;
     private final PartitionId id;
@@ -117,6 +119,7 @@ public final class ReadGate {
         this.id = id;
         this.store = store;
         this.commands = commands;
+        this.cost = new ReplicaCost(commands);
         this.locks = new ReadLocks(store, commands);
         this.removals = new AppliedRemovals(removals, store.applyState().getRevision());
         this.progress = progress;
@@ -270,6 +273,7 @@ public final class ReadGate {
                 break;
             }
         } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && now - begun < TIME_SLICE_NANOS);
+        cost.worked(now - begun);
         return new Result(outcomes, progress.newestIndex(), permission.isLease);
     }
 
@@ -521,6 +525,7 @@ public final class ReadGate {
     private Result readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         var outcomes = locks.get(gets, level, nowMillis, permission::recheck);
         readsServed.add(outcomes.size());
+        cost.read(gets.subList(0, outcomes.size()));
         return new Result(outcomes, progress.newestIndex(), permission.isLease);
     }
 }

@@ -169,7 +169,7 @@ final class TurnProposer implements Proposer {
                 attempt.run(transport);
                 return System.nanoTime() - beginNanos;
             });
-            resume(sender, () -> local.traffic().worked(nanos));
+            resume(sender, () -> worked(nanos));
         });
     }
 
@@ -185,7 +185,7 @@ final class TurnProposer implements Proposer {
     private void proceed(Coordinator current) {
         long beginNanos = System.nanoTime();
         var messages = local.callStore(() -> current.proceed(attempt -> launch(current, attempt)));
-        local.traffic().worked(System.nanoTime() - beginNanos);
+        worked(System.nanoTime() - beginNanos);
         messages.forEach(message ->
                 transport.send(message).thenAccept(response -> resume(current, () -> current.onResponse(response))));
         if (current.isEvaluated()) {
@@ -301,4 +301,9 @@ final class TurnProposer implements Proposer {
 
     @Override
     public void forgetWaitersOf(NodeId lost) {}
+
+    private void worked(long nanos) {
+        local.traffic().worked(nanos);
+        local.cost().worked(nanos);
+    }
 }

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.slf4j.LoggerFactory;
 
 /**
  * All settings of a node, checked once when it starts. Each of these sources takes precedence over those before it:
@@ -35,6 +36,8 @@ public record Settings(
      * The build relocates application.conf to this path, so that it is not merged with that of an embedding
      * application.
      */
+    private static final String SPREAD_SIZE = "aitta.split.spread-size";
+
     private static final String WIRING = "aitta/application.conf";
     /** The configuration key that each option of {@code serve} sets. */
     private static final Map<String, String> FLAGS = Map.ofEntries(
@@ -94,6 +97,11 @@ public record Settings(
                         .withFallback(wiring)
                         .withFallback(reference),
                 options);
+        if (merged.hasPath(SPREAD_SIZE)) {
+            LoggerFactory.getLogger(Settings.class)
+                    .warn("{} has no effect, because more nodes no longer split a table. Remove it", SPREAD_SIZE);
+            merged = merged.withoutPath(SPREAD_SIZE);
+        }
         new ConfigKeyValidator(known).check(merged.root());
         return read(merged);
     }

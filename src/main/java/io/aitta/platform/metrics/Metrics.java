@@ -31,6 +31,7 @@ public final class Metrics implements AutoCloseable {
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     private final JvmGcMetrics collections = new JvmGcMetrics();
     private final LiveHeap liveHeap = new LiveHeap();
+    private final NodeShares shares = new NodeShares(registry);
     private final RequestMetrics requests;
     private final JournalMetrics journal;
     private final ReplicaMetrics replicas;
@@ -90,6 +91,10 @@ public final class Metrics implements AutoCloseable {
         errorsPerSecond = settings.errorsPerSecond();
         longGcPause = settings.longGcPause();
         this.tracing = tracing;
+    }
+
+    public NodeShares shares() {
+        return shares;
     }
 
     public LiveHeap liveHeap() {

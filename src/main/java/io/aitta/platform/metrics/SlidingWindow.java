@@ -6,12 +6,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 
 /**
- * Samples of running totals over the last ten seconds. The difference between the first and the last sample is what
+ * Samples of running totals over a recent period, by default ten seconds. The difference between the first and the last sample is what
  * happened in this time. Not thread-safe.
  */
 public final class SlidingWindow<T> {
-    private static final long WINDOW_NANOS = TimeUnit.SECONDS.toNanos(10);
-
     private record Sample<T>(long atNanos, T totals) {}
 
     /**
@@ -20,6 +18,16 @@ public final class SlidingWindow<T> {
      */
     private final Deque<Sample<T>> samples = new ArrayDeque<>();
 
+    private final long windowNanos;
+
+    public SlidingWindow() {
+        this(TimeUnit.SECONDS.toNanos(10));
+    }
+
+    public SlidingWindow(long windowNanos) {
+        this.windowNanos = windowNanos;
+    }
+
     /**
      * Adds a sample, and drops the samples that are no longer needed.
      *
@@ -27,7 +35,7 @@ public final class SlidingWindow<T> {
      */
     public void sample(long nowNanos, T totals) {
         samples.addLast(new Sample<>(nowNanos, totals));
-        while (samples.size() > 2 && nowNanos - second().atNanos() >= WINDOW_NANOS) {
+        while (samples.size() > 2 && nowNanos - second().atNanos() >= windowNanos) {
             samples.removeFirst();
         }
     }
@@ -41,6 +49,11 @@ public final class SlidingWindow<T> {
     /** Whether there are at least two samples. Call the methods below only then. */
     public boolean isKnown() {
         return samples.size() >= 2;
+    }
+
+    /** Whether the samples span the whole window. */
+    public boolean isFull() {
+        return isKnown() && nanos() >= windowNanos;
     }
 
     public T first() {

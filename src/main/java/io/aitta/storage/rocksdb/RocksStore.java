@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import com.google.common.primitives.Longs;
 import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -390,10 +389,10 @@ public final class RocksStore implements Store {
     }
 
     @Override
-    public long largestBucketBytes(PartitionId partition) {
+    public long[] bucketBytes(PartitionId partition) {
         var replica = replicas.get(partition);
         if (replica == null) {
-            return 0;
+            return new long[0];
         }
         var state = replica.applyState();
         var slots = SlotRanges.of(state);
@@ -404,7 +403,7 @@ public final class RocksStore implements Store {
         long[] bytes = engine.guard()
                 .call("report the sizes of buckets", () -> Engine.withRanges(buckets, engine::approximateSizes));
         Arrays.setAll(bytes, i -> bytes[i] + dirty[slots.firstBucket() + i]);
-        return Longs.max(bytes);
+        return bytes;
     }
 
     /** Makes {@link #close} lose what is only in memory, as a crash does. The binlogs have those changes. */

@@ -57,8 +57,8 @@ public interface Store extends AutoCloseable {
      */
     Map<PartitionId, Long> replicaBytes();
 
-    /** The part of {@link #replicaBytes} that is in the largest bucket; 0 if there is no such replica. */
-    long largestBucketBytes(PartitionId partition);
+    /** The part of {@link #replicaBytes} in each of the replica's buckets, in order; empty if there is no such replica. */
+    long[] bucketBytes(PartitionId partition);
 
     /** Waits for readers, flushes and closes. Idempotent. */
     @Override

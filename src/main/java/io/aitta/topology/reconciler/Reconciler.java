@@ -121,7 +121,7 @@ public final class Reconciler {
         this.settings = settings;
         this.backlog = new MoveBacklog(planner, settings);
         this.driver = new MoveDriver(settings);
-        this.policy = new SplitPolicy(settings.splits());
+        this.policy = new SplitPolicy(settings.splits(), settings.balanceAutomatically());
         this.transfers = new PrimaryTransfers(settings);
     }
 

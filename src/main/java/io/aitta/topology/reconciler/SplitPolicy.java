@@ -2,7 +2,6 @@ package io.aitta.topology.reconciler;
 
 import com.google.common.math.IntMath;
 import io.aitta.common.KeyHash;
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.topology.NodeInfo;
@@ -13,32 +12,27 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.PlannedSplit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
+import java.util.OptionalInt;
 
 /**
  * Decides which partitions should split. Each additional partition spreads the writes over more and smaller log
  * entries, which makes them more expensive, and a merge pauses the table. Therefore a split needs evidence that it
- * helps. Deterministic; not thread-safe.
+ * helps: the partition is too large to move and rebuild, its thread is the limit while cores are idle, or it is
+ * {@link Oversized}. More nodes alone are no reason. Deterministic; not thread-safe.
  */
 public final class SplitPolicy {
     /** See {@code aitta.split} in reference.conf. */
     public record Settings(
             boolean automatic,
             long maxBytes,
-            long spreadBytes,
             double maxBusy,
             long busyForNanos,
             long intervalNanos,
             int maxConcurrent) {}
-
-    /**
-     * The number of partitions per node at which a table is spread well enough. The balancer counts whole replicas, so
-     * with fewer partitions its rounding would leave some nodes with much more data and traffic than others.
-     */
-    private static final int PARTITIONS_PER_NODE = 2;
 
     /**
      * A partition is split for its size only if more than {@code maxBytes} divided by this number (a quarter of the
@@ -46,13 +40,32 @@ public final class SplitPolicy {
      */
     private static final int MIN_DIVISIBLE_FRACTION = 4;
 
-    private record Owner(PartitionId partition, SlotRange slots) {}
+    /** A merge pauses its table, so it is advised only if it leaves at most a quarter of the partitions. */
+    private static final int MIN_MERGE_FACTOR = 4;
+
+    /** The secondaries of a table that costs them less than this many cores have too few writes to gain from a merge. */
+    private static final double MIN_MERGE_CORES = 0.1;
+
+    /** Of a table's size in the store. Measured on two cores with small values, so most merges are faster. */
+    private static final long MERGE_BYTES_PER_SECOND = 10_000_000;
+
+    /** A reason for a split that must last for {@code busyForNanos}, so that a burst passes, and the balancer goes first. */
+    private enum Strain {
+        THREAD,
+        NODE_LOAD,
+        NODE_BYTES
+    }
+
+    private record Strained(PartitionId partition, SlotRange slots, Strain strain) {}
 
     private final Settings settings;
-    private Map<Owner, Long> busySince = Map.of();
+    private final boolean isBalanced;
+    private Map<Strained, Long> strainedSince = Map.of();
 
-    SplitPolicy(Settings settings) {
+    /** @param isBalanced whether the halves of a split are spread over the nodes without a command */
+    SplitPolicy(Settings settings, boolean isBalanced) {
         this.settings = settings;
+        this.isBalanced = isBalanced;
     }
 
     /** Whether sizes and traffic matter now, so that {@link #wanted} must be called periodically. */
@@ -65,38 +78,79 @@ public final class SplitPolicy {
     /** The splits that are due, including those that have to wait. */
     List<PlannedSplit> wanted(Topology topology, ClusterUsage measured, long nowNanos) {
         ClusterUsage usage = isWatching(topology) ? measured : ClusterUsage.UNKNOWN;
-        List<NodeId> nodes = topology.nodes().stream()
-                .filter(NodeInfo::takesReplicas)
-                .map(NodeInfo::id)
-                .toList();
-        trackLoad(usage, nodes, nowNanos);
+        boolean hasIdleCore = topology.nodes().stream()
+                .anyMatch(node -> node.takesReplicas() && usage.withIdleCore().contains(node.id()));
+        boolean mayBeOversized = isBalanced && Oversized.isPossible(usage);
+        var stillStrained = new HashMap<Strained, Long>();
         var splits = new ArrayList<PlannedSplit>();
         for (TableInfo table : topology.tables()) {
             List<PartitionInfo> partitions = topology.partitionsOf(table.name());
-            // A table that splits only on command is treated as if nothing were known of its size and traffic.
-            var usages = partitions.stream()
-                    .filter(partition -> table.isSharded())
-                    .flatMap(partition -> usage.of(partition).stream())
-                    .toList();
-            int toSpread = nodes.size() > table.replicas() ? partitionsToSpread(usages, nodes.size()) : 1;
-            if (toSpread > table.partitionsWanted()) {
-                splits.addAll(widest(partitions, toSpread, "to spread over " + nodes.size() + " nodes"));
-            } else if (table.awaitsSplits()) {
-                splits.addAll(widest(
-                        partitions, table.partitionsWanted(), "to reach " + table.partitionsWanted() + " partitions"));
-            } else {
-                usages.forEach(one -> reason(one, nowNanos)
-                        .ifPresent(reason -> splits.add(new PlannedSplit(one.partition(), 0, reason))));
+            if (table.awaitsSplits()) {
+                splits.addAll(widest(partitions, table.partitionsWanted()));
+            } else if (table.isSharded()) {
+                Optional<Oversized> oversized =
+                        mayBeOversized ? Optional.of(new Oversized(topology, usage, table)) : Optional.empty();
+                for (PartitionInfo partition : partitions) {
+                    usage.of(partition).ifPresent(one -> {
+                        Optional<Strain> lasting = strain(partition, one, usage, hasIdleCore, oversized)
+                                .filter(strain -> hasLasted(one, strain, stillStrained, nowNanos));
+                        split(one, lasting).ifPresent(splits::add);
+                    });
+                }
             }
         }
+        strainedSince = stillStrained;
         return splits;
+    }
+
+    /** What a split of the partition would relieve now. */
+    private Optional<Strain> strain(
+            PartitionInfo partition,
+            PartitionUsage measured,
+            ClusterUsage usage,
+            boolean hasIdleCore,
+            Optional<Oversized> oversized) {
+        // A split for load is in vain if one bucket has most of the load, or if the coordinator would get much of it.
+        Optional<PartitionLoad> divisible = measured.load()
+                .filter(load -> load.hot().isEmpty() && measured.hot().isEmpty())
+                .filter(load -> usage.crossingIfSplit(measured) <= SplitAdvice.MAX_HARMLESS_SHARE);
+        if (divisible.isPresent() && hasIdleCore && measured.busy() >= settings.maxBusy()) {
+            return Optional.of(Strain.THREAD);
+        }
+        if (divisible.isPresent() && oversized.filter(nodes -> nodes.byLoad(partition, divisible.get())).isPresent()) {
+            return Optional.of(Strain.NODE_LOAD);
+        }
+        return oversized
+                .filter(nodes -> nodes.byBytes(partition, divisibleBytes(measured)))
+                .map(nodes -> Strain.NODE_BYTES);
+    }
+
+    /** Records the strain in {@code stillStrained}, and returns whether it has lasted long enough without interruption. */
+    private boolean hasLasted(PartitionUsage usage, Strain strain, Map<Strained, Long> stillStrained, long nowNanos) {
+        var strained = new Strained(usage.partition(), usage.slots(), strain);
+        long since = strainedSince.getOrDefault(strained, nowNanos);
+        stillStrained.put(strained, since);
+        return nowNanos - since >= settings.busyForNanos();
+    }
+
+    private Optional<PlannedSplit> split(PartitionUsage usage, Optional<Strain> lasting) {
+        PartitionId id = usage.partition();
+        if (divisibleBytes(usage) > settings.maxBytes()) {
+            return Optional.of(new PlannedSplit(id, usage.middleBucket(), "at " + (usage.bytes() >> 20) + " MiB"));
+        }
+        OptionalInt ofLoad = usage.load().map(PartitionLoad::middleBucket).orElse(OptionalInt.empty());
+        return lasting.map(strain -> switch (strain) {
+            case THREAD -> new PlannedSplit(id, ofLoad, "for its load");
+            case NODE_LOAD -> new PlannedSplit(id, ofLoad, "because no move could balance its load");
+            case NODE_BYTES -> new PlannedSplit(id, usage.middleBucket(), "because no move could balance its bytes");
+        });
     }
 
     /**
      * The next splits towards {@code goal} partitions. Only partitions of the greatest width are chosen, so that the
      * final slot ranges do not depend on which splits had to wait.
      */
-    private static List<PlannedSplit> widest(List<PartitionInfo> partitions, int goal, String reason) {
+    private static List<PlannedSplit> widest(List<PartitionInfo> partitions, int goal) {
         var next = partitions.stream()
                 .sorted(Comparator.comparing(PartitionInfo::slots, SplitPoints.WIDEST_FIRST))
                 .limit(goal - partitions.size())
@@ -104,18 +158,8 @@ public final class SplitPolicy {
         int width = SplitPoints.buckets(next.get(0).slots());
         return next.stream()
                 .filter(partition -> SplitPoints.buckets(partition.slots()) == width)
-                .map(partition -> new PlannedSplit(partition.id(), goal, reason))
+                .map(partition -> new PlannedSplit(partition.id(), OptionalInt.empty(), "to reach " + goal + " partitions"))
                 .toList();
-    }
-
-    /**
-     * The number of partitions that a table should have to spread over this many nodes, as far as its size justifies.
-     * It is a power of two, so that the partitions are equally large, or 0 for a very small table.
-     */
-    private int partitionsToSpread(List<PartitionUsage> table, int nodes) {
-        long bytes = table.stream().mapToLong(SplitPolicy::divisibleBytes).sum();
-        int enough = Math.min(KeyHash.BUCKETS, IntMath.ceilingPowerOfTwo(PARTITIONS_PER_NODE * nodes));
-        return (int) Math.min(enough, Long.highestOneBit(bytes / settings.spreadBytes()));
     }
 
     /**
@@ -127,28 +171,52 @@ public final class SplitPolicy {
                 usage.bytes(), MIN_DIVISIBLE_FRACTION * Math.max(0, usage.bytes() - usage.largestBucketBytes()));
     }
 
-    private Optional<String> reason(PartitionUsage usage, long nowNanos) {
-        if (divisibleBytes(usage) > settings.maxBytes()) {
-            return Optional.of("at " + (usage.bytes() >> 20) + " MiB");
+    /**
+     * Advice for operators about a table whose writes would be much cheaper with fewer partitions; empty if a merge would
+     * not pay, or if the load of a partition is unknown. The advised number leaves one partition for each node, and each
+     * partition at half of the size and the load at which it would split again.
+     */
+    public static Optional<String> mergeAdvice(
+            Settings settings, Topology topology, TableInfo table, ClusterUsage usage) {
+        long bytes = 0;
+        double busy = 0;
+        double secondaryCores = 0;
+        for (PartitionInfo partition : topology.partitionsOf(table.name())) {
+            var measured = usage.of(partition).filter(one -> one.load().isPresent());
+            if (measured.isEmpty()) {
+                return Optional.empty();
+            }
+            bytes += measured.get().bytes();
+            busy += measured.get().busy();
+            secondaryCores += measured.get().load().orElseThrow().secondaryCores();
         }
-        return Optional.ofNullable(busySince.get(new Owner(usage.partition(), usage.slots())))
-                .filter(since -> nowNanos - since >= settings.busyForNanos())
-                .map(since -> "for its load");
+        long nodes = topology.nodes().stream()
+                .filter(NodeInfo::takesReplicas)
+                .filter(node -> table.isVoterZone(node.zone()))
+                .count();
+        double needed = Math.max(nodes, 2 * Math.max((double) bytes / settings.maxBytes(), busy / settings.maxBusy()));
+        int enough = IntMath.ceilingPowerOfTwo((int) Math.max(1, Math.min(KeyHash.BUCKETS, Math.ceil(needed))));
+        if (table.awaitsSplits() || secondaryCores < MIN_MERGE_CORES || table.partitions() < MIN_MERGE_FACTOR * enough) {
+            return Optional.empty();
+        }
+        long minutes = 1 + bytes / MERGE_BYTES_PER_SECOND / 60;
+        return Optional.of("has " + table.partitions() + " partitions, and its writes would take less CPU time with "
+                + enough + ". A merge would pause its writes for roughly " + minutes + " min: aitta table merge "
+                + table.name() + " --partitions " + enough);
     }
 
     /**
-     * Records since when each partition has been overloaded, without interruption, in a way that a split would relieve:
-     * it is too busy, has no hot slot, few of its requests would cross partitions, and some node has an idle core.
+     * A warning for operators about a bucket that alone keeps half a core busy, or half of the smallest node; empty if the
+     * partition has no such bucket.
      */
-    private void trackLoad(ClusterUsage usage, List<NodeId> nodes, long nowNanos) {
-        boolean hasIdleCore = nodes.stream().anyMatch(usage.withIdleCore()::contains);
-        busySince = usage.partitions().values().stream()
-                .filter(one -> hasIdleCore
-                        && one.busy() >= settings.maxBusy()
-                        && one.hot().isEmpty()
-                        && usage.crossingIfSplit(one) <= SplitAdvice.MAX_HARMLESS_SHARE)
-                .map(one -> new Owner(one.partition(), one.slots()))
-                .collect(Collectors.toMap(owner -> owner, owner -> busySince.getOrDefault(owner, nowNanos)));
+    public static Optional<String> hotBucket(PartitionUsage partition, ClusterUsage usage) {
+        return partition.load().flatMap(load -> load.hot()
+                .filter(hot -> load.primaryCores() * hot.percent() / 100
+                        >= usage.nodes().values().stream().mapToDouble(NodeUsage::cores).reduce(1, Math::min) / 2)
+                .map(hot -> "gets " + hot.percent() + " % of its load in bucket " + hot.bucket() + " (slots "
+                        + hot.bucket() * KeyHash.SLOTS_PER_BUCKET + " to "
+                        + ((hot.bucket() + 1) * KeyHash.SLOTS_PER_BUCKET - 1)
+                        + "), which no split or move can divide; 'aitta top' shows the hot keys"));
     }
 
     /**

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.topology.ClusterLimits;
@@ -16,7 +17,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.stream.Stream;
 
 /**
  * Rules for splits. A single topology epoch shrinks the parent and adds the child on the same nodes. The parent's
@@ -74,24 +74,26 @@ final class SplitRules {
             }
             TableInfo grown = requireNonNull(tables.get(id.table())).afterSplit();
             // Near the cluster's limits, the table grows as far as it can.
-            Stream.of(grown.withPartitionsWanted(Math.max(grown.partitionsWanted(), split.goal())), grown)
-                    .filter(table -> ClusterLimits.allow(tables.values(), table))
-                    .findFirst()
-                    .ifPresent(table -> {
-                        PartitionInfo child = next.split(id);
-                        boolean isDue = table.balanceDue() || begin.balance() && !table.awaitsSplits();
-                        tables.put(table.name(), table.withBalanceDue(isDue));
-                        next.put(tables.get(table.name()))
-                                .describe(
-                                        "%s was split %s: partition %d owns slots %d to %d",
-                                        Descriptions.of(id),
-                                        split.reason(),
-                                        child.id().partition(),
-                                        child.slots().first(),
-                                        child.slots().last());
-                        // The parent's group has just been audited, and a majority of its voters is up.
-                        CoordinatorRules.addIfDue(next, table, child::voters);
-                    });
+            if (!ClusterLimits.allow(tables.values(), grown)) {
+                continue;
+            }
+            SlotRange slots = topology.partition(id).orElseThrow().slots();
+            int bucket = split.bucket().orElse(0);
+            PartitionInfo child = bucket > slots.firstBucket() && bucket <= slots.lastBucket()
+                    ? next.split(id, bucket * KeyHash.SLOTS_PER_BUCKET)
+                    : next.split(id);
+            boolean isDue = grown.balanceDue() || begin.balance() && !grown.awaitsSplits();
+            tables.put(grown.name(), grown.withBalanceDue(isDue));
+            next.put(grown.withBalanceDue(isDue))
+                    .describe(
+                            "%s was split %s: partition %d owns slots %d to %d",
+                            Descriptions.of(id),
+                            split.reason(),
+                            child.id().partition(),
+                            child.slots().first(),
+                            child.slots().last());
+            // The parent's group has just been audited, and a majority of its voters is up.
+            CoordinatorRules.addIfDue(next, grown, child::voters);
         }
         return next;
     }

@@ -905,8 +905,8 @@ class ReplicaTest {
         }
 
         @Override
-        public long largestBucketBytes(PartitionId partition) {
-            return 0;
+        public long[] bucketBytes(PartitionId partition) {
+            return new long[0];
         }
 
         @Override

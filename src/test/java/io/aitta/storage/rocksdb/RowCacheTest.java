@@ -6,6 +6,7 @@ import static io.aitta.storage.rocksdb.Writes.set;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.primitives.Longs;
 import io.aitta.Await;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
@@ -353,7 +354,7 @@ class RowCacheTest {
         var replica = open(NEVER);
         apply(replica, set("k", new byte[10_000]));
         assertThat(statistics().dirtyBytes()).isPositive();
-        assertThat(List.of(store.replicaBytes().get(P), store.largestBucketBytes(P), replica.snapshotBytes()))
+        assertThat(List.of(store.replicaBytes().get(P), Longs.max(store.bucketBytes(P)), replica.snapshotBytes()))
                 .allMatch(bytes -> bytes > 10_000 && bytes < 11_000);
     }
 

@@ -46,6 +46,9 @@ final class GrowingCluster {
     /** See {@link ClusterUsage#straddling}. */
     final Map<PartitionId, Double> straddling = new HashMap<>();
 
+    /** See {@link ClusterUsage#nodes}. */
+    final Map<NodeId, NodeUsage> nodeUsages = new HashMap<>();
+
     boolean hasIdleCores;
     Topology topology;
     /** The real time that each decision of the reconciler took. */
@@ -190,7 +193,7 @@ final class GrowingCluster {
                             Optional.empty())));
         }
         reports.keySet().removeAll(topology.moves().byPartition().keySet());
-        var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling);
+        var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling).withNodes(nodeUsages);
         long begin = System.nanoTime();
         var actions = reconciler.decide(topology, up(), Set.of(), usage, reports, now, 0);
         decisionMillis.add((System.nanoTime() - begin) / 1_000_000);

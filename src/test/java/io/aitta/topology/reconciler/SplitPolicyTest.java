@@ -8,6 +8,8 @@ import io.aitta.common.SlotRange;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.balancer.DiskCapacity;
+import io.aitta.topology.reconciler.PartitionLoad.HotBucket;
 import io.aitta.topology.rules.AdminRequests;
 import java.util.Collections;
 import java.util.List;
@@ -15,6 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,7 +30,7 @@ class SplitPolicyTest {
     private static final NodeId N2 = new NodeId("n2");
     private static final NodeId N3 = new NodeId("n3");
 
-    private final GrowingCluster cluster = new GrowingCluster(SplitSettings.DEFAULT);
+    private final GrowingCluster cluster = new GrowingCluster(SplitSettings.with("busy-for = 30s"));
 
     @Test
     void aRequestIsCompletedAsPlannedByAnyOrchestratorWhileANodeIsDown() {
@@ -80,9 +84,9 @@ class SplitPolicyTest {
 
     @Test
     void onlyShardedTablesSplitBySizeAndNotWhileBalancingIsPaused() {
-        cluster.create("t", 900 * MIB);
+        cluster.create("t", 30 * GIB);
         assertThat(settled()).isOne();
-        cluster.tableBytes.putAll(Map.of("t", 3 * GIB, "default", 3 * GIB));
+        cluster.tableBytes.putAll(Map.of("t", 96 * GIB, "default", 96 * GIB));
         cluster.admin(AdminRequests.pauseBalancing(true));
         assertThat(settled()).isOne();
         cluster.admin(AdminRequests.pauseBalancing(false));
@@ -93,11 +97,11 @@ class SplitPolicyTest {
     @Test
     void aTableThatSplitsOnCommandIsReportedForItsLoadButNotForItsSize() {
         var table = cluster.topology.table("default").orElseThrow();
-        var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 4 * GIB, 0, Optional.empty());
+        var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 40 * GIB, 0, Optional.empty());
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, large, 0)).isEmpty();
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), large, 0)
                         .orElseThrow())
-                .contains("no split can divide 4096 MiB");
+                .contains("no split can divide 40960 MiB");
         var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0.95, Optional.empty());
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy, 0).orElseThrow())
                 .contains("95 % busy", "split default --partitions 2 --dry-run");
@@ -128,7 +132,7 @@ class SplitPolicyTest {
     @Test
     void aSizeFromBeforeASplitDoesNotCauseAnother() {
         cluster.create("t", 0);
-        measure(2 * GIB, 0, 0, null);
+        measure(64 * GIB, 0, 0, null);
         assertThat(settled()).isEqualTo(2);
     }
 
@@ -136,7 +140,7 @@ class SplitPolicyTest {
     void aHugeHashTagCausesNoSplit() {
         cluster.create("t", 0);
         cluster.growTo(6);
-        measure(9 * GIB + MIB, 9 * GIB, 0, null);
+        measure(90 * GIB + MIB, 90 * GIB, 0, null);
         assertThat(settled()).isOne();
     }
 
@@ -173,14 +177,92 @@ class SplitPolicyTest {
     }
 
     @Test
-    void aTableSpreadsOverNewNodesAsFarAsItsSizeJustifies() {
-        cluster.create("t", 300 * MIB);
+    void moreNodesAloneCauseNoSplit() {
+        cluster.create("t", 30 * GIB);
+        cluster.growTo(12);
+        assertThat(settled()).isOne();
+    }
+
+    @Test
+    void aLargePartitionSplitsAtTheBucketThatHalvesItsBytes() {
+        cluster.create("t", 0);
+        measure(33 * GIB, load(0.1, 0, null));
+        assertThat(settled()).isEqualTo(2);
+        assertThat(partitions().get(1).slots().firstBucket()).isEqualTo(20);
+    }
+
+    @Test
+    void aLoadThatNoMoveCanBalanceIsSplitWhereItIsHalved() {
+        cluster.create("t", 0);
+        measure(MIB, load(0.5, 0, null));
+        useCores(0.6, 0.1);
+        assertThat(settled()).as("the node is not busy enough").isOne();
+        measure(MIB, load(0.8, 0, null));
+        useCores(0.9, 0.8);
+        assertThat(settled()).as("no node could take a half").isOne();
+        measure(MIB, load(0.2, 0, null));
+        useCores(0.9, 0.1);
+        assertThat(settled()).as("a transfer would do").isOne();
+        measure(MIB, load(0.8, 0.7, null));
+        assertThat(settled()).as("every node has a replica that costs as much").isOne();
+        measure(MIB, load(0.8, 0, new HotBucket(3, 90)));
+        assertThat(settled()).as("a hot bucket").isOne();
+        measure(MIB, load(0.8, 0, null));
+        IntStream.range(0, 5).forEach(step -> cluster.step());
+        measure(MIB, Optional.empty());
+        assertThat(settled()).as("a burst, and then no measurement").isOne();
+
+        measure(MIB, load(0.8, 0, null));
+        assertThat(settled()).isEqualTo(2);
+        assertThat(partitions().get(1).slots().firstBucket()).isEqualTo(200);
+    }
+
+    @Test
+    void bytesThatNoMoveCanBalanceAreSplitOnlyIfAnotherNodeCanTakeAHalf() {
+        cluster.create("t", 0);
+        measure(20 * GIB, Optional.empty());
+        List.of(N1, N2, N3).forEach(node -> cluster.nodeUsages.put(node, new NodeUsage(30 * GIB, 20 * GIB, 1, 0)));
+        assertThat(settled()).as("every node has all data").isOne();
         cluster.growTo(6);
-        assertThat(settled()).isEqualTo(4);
-        cluster.tableBytes.put("t", 8 * GIB);
-        assertThat(settled()).isEqualTo(16);
-        assertThat(cluster.bytesByNode().getMax()).isEqualTo(4 * GIB);
-        assertThat(cluster.primariesByNode().getMin()).isEqualTo(2);
+        cluster.settle();
+        cluster.topology.nodes().forEach(node -> cluster.nodeUsages.put(
+                node.id(), new NodeUsage(30 * GIB, partitions().get(0).isHeldBy(node.id()) ? 20 * GIB : 0, 1, 0)));
+        assertThat(settled()).isEqualTo(2);
+    }
+
+    @Test
+    void aHotBucketIsNamedOnlyIfItsLoadMatters() {
+        var id = cluster.topology.table("default").orElseThrow().partition(0);
+        var idle = new PartitionUsage(id, SlotRange.ALL, MIB, 0, 0, Optional.empty());
+        var hot = new HotBucket(3, 90);
+        assertThat(SplitPolicy.hotBucket(idle.withLoad(load(0.3, 0, hot).orElseThrow()), ClusterUsage.UNKNOWN))
+                .isEmpty();
+        assertThat(SplitPolicy.hotBucket(idle.withLoad(load(0.8, 0, hot).orElseThrow()), ClusterUsage.UNKNOWN)
+                        .orElseThrow())
+                .contains("90 % of its load in bucket 3 (slots 192 to 255)");
+    }
+
+    @Test
+    void aMergeIsAdvisedForManySmallPartitionsThatAreWrittenTo() {
+        cluster.create("t", 0);
+        request(16);
+        cluster.settle();
+        assertThat(mergeAdvice(GIB, 0.02).orElseThrow())
+                .contains("16 partitions", "roughly 29 min", "aitta table merge t --partitions 4");
+        assertThat(mergeAdvice(GIB, 0.001)).as("hardly any writes").isEmpty();
+        assertThat(mergeAdvice(10 * GIB, 0.02)).as("too large").isEmpty();
+    }
+
+    private Optional<String> mergeAdvice(long bytesEach, double secondaryCoresEach) {
+        var usages = partitions().stream()
+                .map(one -> new PartitionUsage(one.id(), one.slots(), bytesEach, 0, 0, Optional.empty())
+                        .withLoad(new PartitionLoad(2 * secondaryCoresEach, secondaryCoresEach)))
+                .collect(Collectors.toMap(PartitionUsage::partition, one -> one));
+        return SplitPolicy.mergeAdvice(
+                SplitSettings.DEFAULT,
+                cluster.topology,
+                cluster.topology.table("t").orElseThrow(),
+                new ClusterUsage(DiskCapacity.UNLIMITED, usages, Set.of()));
     }
 
     @Test
@@ -200,7 +282,7 @@ class SplitPolicyTest {
     @Test
     @Tag("slow")
     void fortyTablesGrowFromThreeNodesToAHundred() {
-        var large = new GrowingCluster(SplitSettings.with("max-concurrent = 256"));
+        var large = new GrowingCluster(SplitSettings.with("max-concurrent = 256, max-size = 100 MiB"));
         IntStream.range(0, 40).forEach(i -> large.create("t" + i, 0));
         for (int nodes : List.of(3, 6, 25, 100)) {
             large.growTo(nodes);
@@ -245,7 +327,26 @@ class SplitPolicyTest {
     /** Lets the primaries report this, as measured before any split. */
     private void measure(long bytes, long inOneBucket, double busy, PartitionUsage.HotSlot hot) {
         cluster.measured = usage -> new PartitionUsage(
-                usage.partition(), SlotRange.ALL, bytes, inOneBucket, busy, Optional.ofNullable(hot));
+                usage.partition(), SlotRange.ALL, bytes, inOneBucket, busy, Optional.ofNullable(hot))
+                .withLoad(new PartitionLoad(busy, 0));
+    }
+
+    /** Like {@link #measure}, for a partition whose thread is not busy. Its bytes are halved at bucket 20. */
+    private void measure(long bytes, Optional<PartitionLoad> load) {
+        cluster.measured = usage -> new PartitionUsage(
+                usage.partition(), SlotRange.ALL, bytes, 0, 0, Optional.empty(), OptionalInt.of(20), load);
+    }
+
+    /** Gives each node one core, of which the primary of t uses {@code ofPrimary}, and each other node {@code ofOthers}. */
+    private void useCores(double ofPrimary, double ofOthers) {
+        cluster.settle();
+        NodeId primary = partitions().get(0).primary().orElseThrow().node();
+        cluster.topology.nodes().forEach(node -> cluster.nodeUsages.put(
+                node.id(), new NodeUsage(GIB, 0, 1, node.id().equals(primary) ? ofPrimary : ofOthers)));
+    }
+
+    private static Optional<PartitionLoad> load(double primary, double secondary, HotBucket hot) {
+        return Optional.of(new PartitionLoad(primary, secondary, OptionalInt.of(200), Optional.ofNullable(hot)));
     }
 
     private List<PartitionInfo> partitions() {

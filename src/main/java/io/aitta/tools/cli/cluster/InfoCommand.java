@@ -30,6 +30,8 @@ import picocli.CommandLine.Option;
                     + "READ/S and OPS/S are the work of a node's own replicas, whichever node got the request. A "
                     + "lag is in log entries. A CPU of 100 %% is one busy core, and MEMORY is the resident set size. "
                     + "FSYNC MS is the time of the last test fsync, which a node does once a second.",
+            "LOAD is the share of its cores that a node has used in the last minutes, and FULL the share of its space that "
+                    + "its replicas take. Both are missing in a node's first minutes.",
             "For tables with several partitions, a further table covers the last 5 to 10 minutes: the share of requests "
                     + "that crossed partitions, the coordinator's turns, and how often other requests waited for its locks.",
             "The last table has used/limit in MiB: for the heap after garbage collection (? in a node's first "
@@ -84,6 +86,8 @@ final class InfoCommand extends AdminCliCommand {
                 .column(
                         "CPU",
                         responded(node -> Math.round(100 * node.getProcess().getCpuCores()) + " %"))
+                .column("LOAD", node -> node.hasLoadShare() ? Math.round(100 * node.getLoadShare()) + " %" : "")
+                .column("FULL", node -> node.hasBytesShare() ? Math.round(100 * node.getBytesShare()) + " %" : "")
                 .column("MEMORY", responded(node -> memory(node.getProcess().getResidentBytes())))
                 .column("STORE", responded(node -> ByteSizes.approximate(node.getStoreBytes())))
                 .column("BINLOGS", responded(node -> ByteSizes.approximate(node.getJournalBytes())))

@@ -64,6 +64,8 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setStoreBytes(2 << 20)
                                 .setJournalBytes(512)
                                 .setFsyncMillis(41)
+.setLoadShare(0.62)
+.setBytesShare(0.3)
                                 .setDiskBytes(8L << 30)
                                 .setDiskFreeBytes(4L << 30)
                                 .setProcess(ProcessUsage.newBuilder()
@@ -94,9 +96,9 @@ class InfoCommandsTest extends SingleNodeFixture {
                         TABLE  READS/S  P50 P99 MS  WRITES/S  P50 P99 MS  FAILED/S  SIZE     PARTITIONS  MAX LAG  TROUBLE
                         users     1234  0.4 3.2     2.3       -                  0  3.0 MiB          16        7  2 with too few voters, 1 replicas down
 
-                        NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    MEMORY   STORE    BINLOGS  DISK FREE           FSYNC MS  PRIMARIES  REPLICAS  MAX LAG  UP FOR  RELEASE
-                        n1    up     1234     2.3       0         0            0      125 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB  41                6        16  0        1m1s    0.1.0
-                        n2    down   -        -         -         -            -      -      -        -        -        -                   -                 0        16  -        -       -
+                        NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    LOAD  FULL  MEMORY   STORE    BINLOGS  DISK FREE           FSYNC MS  PRIMARIES  REPLICAS  MAX LAG  UP FOR  RELEASE
+                        n1    up     1234     2.3       0         0            0      125 %  62 %  30 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB  41                6        16  0        1m1s    0.1.0
+                        n2    down   -        -         -         -            -      -      -     -     -        -        -        -                   -                 0        16  -        -       -
 
                         NODE  HEAP MIB  ROW CACHE
                         n1    200/1024  100/128

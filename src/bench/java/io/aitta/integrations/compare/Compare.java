@@ -34,6 +34,7 @@ import picocli.CommandLine.Option;
             TransactionsCompare.class,
             ScalingCompare.class,
             CacheCompare.class,
+            BalancingTrial.class,
             DistanceCompare.class,
             RegionsTrial.class
         },

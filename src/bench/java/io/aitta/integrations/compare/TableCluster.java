@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
@@ -98,6 +99,10 @@ final class TableCluster implements AutoCloseable {
         return new SlotMap(client.admin().describeTable(request).getPartitionsList().stream()
                 .collect(Collectors.toMap(
                         Partition::getPartition, owner -> new SlotRange(owner.getFirstSlot(), owner.getLastSlot()))));
+    }
+
+    AdminGrpc.AdminBlockingStub admin() {
+        return client.admin();
     }
 
     CpuQuota limitCpu(int node, int percent) throws IOException {

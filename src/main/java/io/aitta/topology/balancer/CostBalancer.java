@@ -66,6 +66,9 @@ final class CostBalancer {
     /** By node, the partitions that it holds and that may be changed. */
     private final List<List<Candidate>> held = new ArrayList<>();
 
+    /** The tables that may be changed without waiting for an imbalance to last. */
+    private final Set<String> due = new HashSet<>();
+
     private final List<PlannedMove> moves = new ArrayList<>();
     private final List<Preference> transfers = new ArrayList<>();
     private final Set<Imbalance> relieved = new HashSet<>();
@@ -144,6 +147,12 @@ final class CostBalancer {
     private void findCandidates() {
         IntStream.range(0, nodes.count()).forEach(node -> held.add(new ArrayList<>()));
         for (TablePlan table : tables) {
+            // A split makes its table due, and may itself be the result of a burst. Its halves are not measured yet.
+            if (table.table().balanceDue()
+                    && !table.isOfCoordinator()
+                    && table.projections().stream().allMatch(one -> costs.partitions().containsKey(one.id()))) {
+                due.add(table.table().name());
+            }
             for (ProjectedPartition projected : table.projections()) {
                 if (mayChange(projected)) {
                     var candidate = new Candidate(projected, carried.of(projected.id()));
@@ -184,7 +193,7 @@ final class CostBalancer {
     }
 
     private boolean isFree(ProjectedPartition projected, boolean hasLasted) {
-        return (hasLasted || projected.table().balanceDue()) && !taken.contains(projected.id());
+        return (hasLasted || due.contains(projected.id().table())) && !taken.contains(projected.id());
     }
 
     /** Plans the best transfer of a primary from the busy node. Returns false if none is worth making. */

@@ -16,6 +16,7 @@
  * <ul>
  *   <li>When a partition splits, and whether it may: {@code SplitPolicy}, from what {@code UsageMeter},
  *       {@code WriteTraffic} and {@code ReplicaCost} measure; {@code SplitRules}.
+ *   <li>What the balancer remembers, and how long a partition rests: {@code CostHistory}.
  *   <li>When the replicas of a lost node are replaced: {@code NodeUptimes}.
  *   <li>When a load's switch is aborted, or the load of a dead command is cancelled: {@code LoadSupervisor}.
  * </ul>

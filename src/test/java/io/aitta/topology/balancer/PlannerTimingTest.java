@@ -2,6 +2,11 @@ package io.aitta.topology.balancer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.PartitionId;
+import io.aitta.common.NodeId;
+import java.util.Set;
+import java.util.Random;
+import java.util.HashMap;
 import io.aitta.multijvm.Timing;
 import io.aitta.topology.Topology;
 import java.lang.management.ManagementFactory;
@@ -45,6 +50,32 @@ class PlannerTimingTest {
                 .isLessThan(LIMIT_MILLIS);
     }
 
+    @Test
+    void tenThousandUnequalPartitionsOverAHundredNodesAreWeighedWithinASecond() {
+        var world = new PlanWorld();
+        IntStream.range(0, 95).forEach(node -> world.node("n" + node, "z" + node % 3, 1));
+        TABLES.forEach(name -> world.placed(name, 3, PARTITIONS));
+        IntStream.range(95, 100).forEach(node -> world.node("n" + node, "z" + node % 3, 1));
+        Topology topology = world.topology();
+        var random = new Random(1);
+        var partitions = new HashMap<PartitionId, Costs.Cost>();
+        for (var partition : topology.partitions()) {
+            double cores = 1.0 / (1 + random.nextInt(200));
+            partitions.put(partition.id(), new Costs.Cost(random.nextLong(32L << 30), cores, cores / 4));
+        }
+        var capacities = new HashMap<NodeId, Costs.Capacity>();
+        var lasted = new HashMap<Imbalance, Long>();
+        for (var node : topology.nodes()) {
+            capacities.put(node.id(), new Costs.Capacity(16L << 40, 8));
+            for (var kind : Imbalance.Kind.values()) {
+                lasted.put(new Imbalance(node.id(), kind), Long.MAX_VALUE);
+            }
+        }
+        var costs = new Costs(capacities, partitions, lasted, Set.of(), true);
+        var conditions = new Planner.Conditions(capacities.keySet(), Set.of(), DiskCapacity.UNLIMITED, costs);
+        assertThat(cpuMillis("five empty nodes, skewed load", topology, conditions)).isLessThan(LIMIT_MILLIS);
+    }
+
     private static PlanWorld large(int zones) {
         var world = new PlanWorld();
         for (int node = 0; node < 50; node++) {
@@ -79,8 +110,10 @@ class PlannerTimingTest {
     }
 
     private static long cpuMillis(String what, PlanWorld world) {
-        Topology topology = world.topology();
-        Planner.Conditions conditions = world.conditions();
+        return cpuMillis(what, world.topology(), world.conditions());
+    }
+
+    private static long cpuMillis(String what, Topology topology, Planner.Conditions conditions) {
         int moves = 0;
         long[] times = new long[RUNS];
         long[] cpu = new long[RUNS];
@@ -94,8 +127,8 @@ class PlannerTimingTest {
         Arrays.sort(times);
         Arrays.sort(cpu);
         System.out.printf(
-                "10,000 x 3 over 50 nodes: %-36s %4d ms, %4d ms of CPU, %d moves%n",
-                what, times[RUNS / 2], cpu[RUNS / 2], moves);
+                "10,000 x 3 over %d nodes: %-36s %4d ms, %4d ms of CPU, %d moves%n",
+                topology.nodes().size(), what, times[RUNS / 2], cpu[RUNS / 2], moves);
         return cpu[RUNS / 2];
     }
 }

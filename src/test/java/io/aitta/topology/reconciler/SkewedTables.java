@@ -242,6 +242,10 @@ final class SkewedTables {
         return new ClusterUsage(new DiskCapacity(available, sizes), partitions, Set.copyOf(withIdleCore)).withNodes(nodes);
     }
 
+    long storedBytes() {
+        return 3 * measured.partitions().stream().mapToLong(this::bytesOf).sum();
+    }
+
     private List<NodeId> liveNodes() {
         return measured.nodes().stream()
                 .map(NodeInfo::id)
@@ -301,7 +305,6 @@ final class SkewedTables {
 
     @Override
     public String toString() {
-        long stored = measured.partitions().stream().mapToLong(this::bytesOf).sum() * 3;
         return "step %d: %d partitions, busiest %.2f, fullest %.2f, moved %.1f of %.1f TiB, %d transfers, %d moves"
                 .formatted(
                         step,
@@ -309,7 +312,7 @@ final class SkewedTables {
                         busiest(),
                         fullest(),
                         bytesMoved / 1024.0 / GIB,
-                        stored / 1024.0 / GIB,
+                        storedBytes() / 1024.0 / GIB,
                         changes.stream().filter(change -> !change.isMove()).count(),
                         changes.stream().filter(Change::isMove).count());
     }

@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
@@ -67,6 +68,30 @@ class MoveRulesTest {
     }
 
     // ---- the course of a move -----------------------------------------------------------------------------------
+
+    @Test
+    void aPartitionStaysPlacedByHandUntilTheNextRebalanceCommand() {
+        cluster.accept(migrate(0, nodes(0).get(1).value(), "n4"));
+        cluster.accept(new EndMoves(List.of(new MoveEnd(1, Move.Outcome.DONE, "")), 0));
+        assertThat(cluster.partition("default", 0).isPlacedByHand()).isTrue();
+        cluster.accept(AdminRequests.rebalance(Optional.empty(), ANY_EPOCH));
+        assertThat(cluster.partition("default", 0).isPlacedByHand()).isFalse();
+        cluster.accept(AdminRequests.preferPrimary("default", 0, id("n4")));
+        assertThat(cluster.partition("default", 0).isPlacedByHand()).isTrue();
+    }
+
+    @Test
+    void theHistoryTellsTheReasonsOfTheBalancer() {
+        var id = cluster.id("default", 0);
+        String busy = "node n1 has 180 % of its share of CPU time";
+        var transfer = new Preference(id, nodes(0).get(1), busy);
+        assertThat(cluster.changes(new PreferPrimaries(List.of(transfer))))
+                .singleElement().asString().endsWith("as its primary, because " + busy);
+        var move = PlannedMove.replace(id, id("n1"), id("n4"), MOVE_CAUSE_BALANCE).because(busy);
+        assertThat(cluster.changes(new BeginMoves(cluster.topology(), List.of(move), 0)))
+                .singleElement().asString().endsWith("(for the balance), because " + busy);
+        assertThat(cluster.partition("default", 0).isPlacedByHand()).isFalse();
+    }
 
     @Test
     void aMoveGivesTheNewReplicaTheOldOnesPlaceInTheOrder() {

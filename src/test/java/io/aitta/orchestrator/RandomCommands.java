@@ -76,8 +76,8 @@ final class RandomCommands {
                     case 2 ->
                         new TopologyCommand.BeginSplits(
                                 expected(),
-                                some(() ->
-                                        new TopologyCommand.PlannedSplit(partition(), OptionalInt.of(48 * random.nextInt(5)), "at random")),
+                                some(() -> new TopologyCommand.PlannedSplit(
+                                        partition(), OptionalInt.of(48 * random.nextInt(5)), "at random")),
                                 true);
                     case 0 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
                     case 1 -> new TopologyCommand.ReportBalanced(expected(), some(this::table));

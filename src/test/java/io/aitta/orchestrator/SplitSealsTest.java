@@ -58,7 +58,8 @@ class SplitSealsTest {
     }
 
     private BeginSplits split() {
-        return new BeginSplits(planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, OptionalInt.empty(), "")), false);
+        return new BeginSplits(
+                planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, OptionalInt.empty(), "")), false);
     }
 
     /** The command that is sent to the partition, whose response is lost. */

@@ -721,22 +721,25 @@ final class CheckRules {
             add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + state)
                     .setTable(table.name());
         }
-        SplitPolicy.mergeAdvice(cluster.splits(), cluster.topology(), table, cluster.reports().usage())
-                .ifPresent(advice -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + advice)
-                        .setTable(table.name()));
+        SplitPolicy.mergeAdvice(
+                        cluster.splits(),
+                        cluster.topology(),
+                        table,
+                        cluster.reports().usage())
+                .ifPresent(
+                        advice -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + advice)
+                                .setTable(table.name()));
         for (PartitionInfo partition : cluster.topology().groupsOf(table.name())) {
             partition
                     .splittingFrom()
                     .map(parent -> "is being split from partition " + parent.partition())
-                    .or(() -> cluster.reports()
-                            .usage()
-                            .of(partition)
-                            .flatMap(usage -> SplitPolicy.advice(
+                    .or(() -> cluster.reports().usage().of(partition).flatMap(usage -> SplitPolicy.advice(
                                     cluster.splits(),
                                     table,
                                     usage,
                                     cluster.reports().usage().crossingIfSplit(usage))
-                                    .or(() -> SplitPolicy.hotBucket(usage, cluster.reports().usage()))))
+                            .or(() -> SplitPolicy.hotBucket(
+                                    usage, cluster.reports().usage()))))
                     .ifPresent(
                             what -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, name(partition.message()) + " " + what)
                                     .setTable(table.name())

@@ -94,7 +94,8 @@ record InfoService(
                     for (var node : nodes) {
                         var status = response.addNodesBuilder().mergeFrom(report.node(node));
                         Optional.ofNullable(reports.usage().nodes().get(new NodeId(node.getId())))
-                                .ifPresent(usage -> status.setLoadShare(usage.loadShare()).setBytesShare(usage.bytesShare()));
+                                .ifPresent(usage ->
+                                        status.setLoadShare(usage.loadShare()).setBytesShare(usage.bytesShare()));
                     }
                     if (request.getHistory()) {
                         response.addAllHistory(

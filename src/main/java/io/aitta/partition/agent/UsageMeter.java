@@ -207,11 +207,13 @@ public final class UsageMeter {
                 .limit(MAX_PRIMARIES)
                 .collect(Collectors.toMap(
                         replica -> replica.id().encoded(),
-                        replica -> primary(replica, requireNonNull(owned.get(replica)), size.applyAsLong(replica), scale)));
+                        replica -> primary(
+                                replica, requireNonNull(owned.get(replica)), size.applyAsLong(replica), scale)));
     }
 
     private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes, double scale) {
-        // Finding the sizes of the buckets takes a lookup in the indexes of all RocksDB levels for each bucket, and only
+        // Finding the sizes of the buckets takes a lookup in the indexes of all RocksDB levels for each bucket, and
+        // only
         // matters for splits.
         boolean needsBuckets = bytes > NEGLIGIBLE_BYTES && isSharded(replica.id());
         long[] buckets = needsBuckets ? store.bucketBytes(replica.id()) : new long[0];
@@ -280,7 +282,12 @@ public final class UsageMeter {
         straddling.forEach(
                 (id, count) -> shares.put(id, (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L))));
         return new ClusterUsage(
-                new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready), nodes);
+                new DiskCapacity(available, sizes),
+                partitions,
+                withIdleCore,
+                shares,
+                new IndexReadiness(unready),
+                nodes);
     }
 
     private static Optional<NodeUsage> nodeOf(UsageReport usage) {
@@ -288,7 +295,10 @@ public final class UsageMeter {
         return Optional.of(usage.getCpu())
                 .filter(cpu -> cpu.getCores() > 0)
                 .map(cpu -> new NodeUsage(
-                        stored + Math.max(0, usage.getBytesAboveReserve()), stored, cpu.getCores(), cpu.getUsedCores()));
+                        stored + Math.max(0, usage.getBytesAboveReserve()),
+                        stored,
+                        cpu.getCores(),
+                        cpu.getUsedCores()));
     }
 
     private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {

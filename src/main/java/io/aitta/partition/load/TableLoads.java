@@ -146,17 +146,16 @@ public record TableLoads(
                     ? firstRowOf(target.slots())
                     : ByteString.copyFrom(RowLayout.after(state.getLastRow().toByteArray()));
             return readRun(load, target, from, calls)
-                    .thenCompose(
-                            first -> copy(load, target, first, state.getProgress().getTotals(), sizes.runsPerRequest(), calls));
+                    .thenCompose(first ->
+                            copy(load, target, first, state.getProgress().getTotals(), sizes.runsPerRequest(), calls));
         });
     }
 
     /** Appends a run, and reads the next one meanwhile. */
     private CompletionStage<LoadProgress> copy(
             LoadInfo load, PartitionInfo target, RunResponse read, RowTotals after, int runs, LoadCalls calls) {
-        var run = check(read.getRun(), target, load, bytes -> {})
-                .setAfter(after)
-                .setIsLast(!hasMore(target, read));
+        var run =
+                check(read.getRun(), target, load, bytes -> {}).setAfter(after).setIsLast(!hasMore(target, read));
         var appended = calls.send(target.id(), Operation.newBuilder().setRun(run));
         // An empty run does not count toward the request's limit. It records no progress, so if the request ended here,
         // the next request would read the same empty partitions again.
@@ -171,7 +170,8 @@ public record TableLoads(
                 : completedFuture(progress));
     }
 
-    private CompletionStage<RunResponse> readRun(LoadInfo load, PartitionInfo target, ByteString from, LoadCalls calls) {
+    private CompletionStage<RunResponse> readRun(
+            LoadInfo load, PartitionInfo target, ByteString from, LoadCalls calls) {
         return readSealed(load, rowsOf(target, from).setMaxBytes(sizes.runBytes()), calls);
     }
 

@@ -52,7 +52,7 @@ final class Oversized {
             NodeUsage measured = usage.nodes().get(node.id());
             if (measured != null && measured.capacityBytes() > 0) {
                 cpu.put(node.id(), new Level(measured.usedCores(), measured.cores()));
-                disks.put(node.id(), new Level(measured.storedBytes(), measured.capacityBytes()));
+                disks.put(node.id(), new Level((double) measured.storedBytes(), (double) measured.capacityBytes()));
             }
         }
         forPrimaries = nodes.stream()
@@ -84,8 +84,8 @@ final class Oversized {
     boolean byBytes(PartitionInfo partition, long bytes) {
         double watermark = DiskCapacity.WATERMARK_PERCENT / 100.0;
         return partition.voters().stream()
-                .anyMatch(voter ->
-                        exceeds(disks, voter, bytes, MIN_DISK_SHARE, watermark, node -> !partition.isHeldBy(node)));
+                .anyMatch(voter -> exceeds(
+                        disks, voter, (double) bytes, MIN_DISK_SHARE, watermark, node -> !partition.isHeldBy(node)));
     }
 
     /** @param maxShare the share of its capacity up to which a node may take a half */

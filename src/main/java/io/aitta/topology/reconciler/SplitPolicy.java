@@ -117,7 +117,10 @@ public final class SplitPolicy {
         if (divisible.isPresent() && hasIdleCore && measured.busy() >= settings.maxBusy()) {
             return Optional.of(Strain.THREAD);
         }
-        if (divisible.isPresent() && oversized.filter(nodes -> nodes.byLoad(partition, divisible.get())).isPresent()) {
+        if (divisible.isPresent()
+                && oversized
+                        .filter(nodes -> nodes.byLoad(partition, divisible.get()))
+                        .isPresent()) {
             return Optional.of(Strain.NODE_LOAD);
         }
         return oversized
@@ -158,7 +161,8 @@ public final class SplitPolicy {
         int width = SplitPoints.buckets(next.get(0).slots());
         return next.stream()
                 .filter(partition -> SplitPoints.buckets(partition.slots()) == width)
-                .map(partition -> new PlannedSplit(partition.id(), OptionalInt.empty(), "to reach " + goal + " partitions"))
+                .map(partition ->
+                        new PlannedSplit(partition.id(), OptionalInt.empty(), "to reach " + goal + " partitions"))
                 .toList();
     }
 
@@ -194,9 +198,12 @@ public final class SplitPolicy {
                 .filter(NodeInfo::takesReplicas)
                 .filter(node -> table.isVoterZone(node.zone()))
                 .count();
-        double needed = Math.max(nodes, 2 * Math.max((double) bytes / settings.maxBytes(), busy / settings.maxBusy()));
+        double needed =
+                Math.max((double) nodes, 2 * Math.max((double) bytes / settings.maxBytes(), busy / settings.maxBusy()));
         int enough = IntMath.ceilingPowerOfTwo((int) Math.max(1, Math.min(KeyHash.BUCKETS, Math.ceil(needed))));
-        if (table.awaitsSplits() || secondaryCores < MIN_MERGE_CORES || table.partitions() < MIN_MERGE_FACTOR * enough) {
+        if (table.awaitsSplits()
+                || secondaryCores < MIN_MERGE_CORES
+                || table.partitions() < MIN_MERGE_FACTOR * enough) {
             return Optional.empty();
         }
         long minutes = 1 + bytes / MERGE_BYTES_PER_SECOND / 60;
@@ -212,7 +219,10 @@ public final class SplitPolicy {
     public static Optional<String> hotBucket(PartitionUsage partition, ClusterUsage usage) {
         return partition.load().flatMap(load -> load.hot()
                 .filter(hot -> load.primaryCores() * hot.percent() / 100
-                        >= usage.nodes().values().stream().mapToDouble(NodeUsage::cores).reduce(1, Math::min) / 2)
+                        >= usage.nodes().values().stream()
+                                        .mapToDouble(NodeUsage::cores)
+                                        .reduce(1, Math::min)
+                                / 2)
                 .map(hot -> "gets " + hot.percent() + " % of its load in bucket " + hot.bucket() + " (slots "
                         + hot.bucket() * KeyHash.SLOTS_PER_BUCKET + " to "
                         + ((hot.bucket() + 1) * KeyHash.SLOTS_PER_BUCKET - 1)

@@ -193,7 +193,8 @@ final class GrowingCluster {
                             Optional.empty())));
         }
         reports.keySet().removeAll(topology.moves().byPartition().keySet());
-        var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling).withNodes(nodeUsages);
+        var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling)
+                .withNodes(nodeUsages);
         long begin = System.nanoTime();
         var actions = reconciler.decide(topology, up(), Set.of(), usage, reports, now, 0);
         decisionMillis.add((System.nanoTime() - begin) / 1_000_000);

@@ -225,8 +225,11 @@ class SplitPolicyTest {
         assertThat(settled()).as("every node has all data").isOne();
         cluster.growTo(6);
         cluster.settle();
-        cluster.topology.nodes().forEach(node -> cluster.nodeUsages.put(
-                node.id(), new NodeUsage(30 * GIB, partitions().get(0).isHeldBy(node.id()) ? 20 * GIB : 0, 1, 0)));
+        cluster.topology
+                .nodes()
+                .forEach(node -> cluster.nodeUsages.put(
+                        node.id(),
+                        new NodeUsage(30 * GIB, partitions().get(0).isHeldBy(node.id()) ? 20 * GIB : 0, 1, 0)));
         assertThat(settled()).isEqualTo(2);
     }
 
@@ -327,7 +330,7 @@ class SplitPolicyTest {
     /** Lets the primaries report this, as measured before any split. */
     private void measure(long bytes, long inOneBucket, double busy, PartitionUsage.HotSlot hot) {
         cluster.measured = usage -> new PartitionUsage(
-                usage.partition(), SlotRange.ALL, bytes, inOneBucket, busy, Optional.ofNullable(hot))
+                        usage.partition(), SlotRange.ALL, bytes, inOneBucket, busy, Optional.ofNullable(hot))
                 .withLoad(new PartitionLoad(busy, 0));
     }
 
@@ -341,8 +344,10 @@ class SplitPolicyTest {
     private void useCores(double ofPrimary, double ofOthers) {
         cluster.settle();
         NodeId primary = partitions().get(0).primary().orElseThrow().node();
-        cluster.topology.nodes().forEach(node -> cluster.nodeUsages.put(
-                node.id(), new NodeUsage(GIB, 0, 1, node.id().equals(primary) ? ofPrimary : ofOthers)));
+        cluster.topology
+                .nodes()
+                .forEach(node -> cluster.nodeUsages.put(
+                        node.id(), new NodeUsage(GIB, 0, 1, node.id().equals(primary) ? ofPrimary : ofOthers)));
     }
 
     private static Optional<PartitionLoad> load(double primary, double secondary, HotBucket hot) {

@@ -103,7 +103,8 @@ public final class ReplicaCost {
             return Operations.firstKeyOf(get.getAttempt().getOperation().toByteArray(), commands);
         }
         return get.hasRedis() && get.getKey().isEmpty()
-                ? Operations.firstKeyOf(Operation.newBuilder().setRedis(get.getRedis()).build().toByteArray(), commands)
+                ? Operations.firstKeyOf(
+                        Operation.newBuilder().setRedis(get.getRedis()).build().toByteArray(), commands)
                 : Optional.of(get.getKey()).filter(key -> !key.isEmpty());
     }
 

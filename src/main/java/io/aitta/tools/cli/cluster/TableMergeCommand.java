@@ -40,10 +40,7 @@ import picocli.CommandLine.Option;
             """,
         footer = {"  aitta table merge default", "  aitta table merge orders --partitions 4"})
 final class TableMergeCommand extends AdminCliCommand.ForTable {
-    @Option(
-            names = "--partitions",
-            paramLabel = "N",
-            description = "The number of partitions afterwards. Default: 1.")
+    @Option(names = "--partitions", paramLabel = "N", description = "The number of partitions afterwards. Default: 1.")
     private int partitions = 1;
 
     @Option(names = "--yes", description = "Do not ask before the writes are paused.")
@@ -75,8 +72,8 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
         progress.finish(copied.getKeys(), copied.getBytes());
         Duration took = progress.elapsed();
         return printResult(
-                "table " + table + " has " + Text.count(partitions, "partition") + ": copied " + Text.count(copied.getKeys(), "key") + " in "
-                        + Durations.format(took),
+                "table " + table + " has " + Text.count(partitions, "partition") + ": copied "
+                        + Text.count(copied.getKeys(), "key") + " in " + Durations.format(took),
                 () -> Json.of(new Result(partitions, copied.getKeys(), copied.getBytes(), took.toMillis())));
     }
 

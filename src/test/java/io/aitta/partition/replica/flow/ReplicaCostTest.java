@@ -32,7 +32,9 @@ class ReplicaCostTest {
         assertThat(load()).as("a new primary").isEmpty();
         run(1, SlotRange.ALL, () -> {});
         assertThat(load()).contains(new PartitionLoad(0, 0));
-        assertThat(cost.load(SplitPoints.lowerHalf(SlotRange.ALL), 1)).as("after a split").isEmpty();
+        assertThat(cost.load(SplitPoints.lowerHalf(SlotRange.ALL), 1))
+                .as("after a split")
+                .isEmpty();
     }
 
     @Test

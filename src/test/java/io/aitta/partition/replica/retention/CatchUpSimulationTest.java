@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.partition.replica.retention.CatchUpWorld.Bug;
+import io.aitta.topology.reconciler.SplitSettings;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The receiver of a snapshot catches up if slower writes make that possible, and otherwise the operator learns what to do. No
@@ -83,6 +85,19 @@ class CatchUpSimulationTest {
         var tooSmall = terabyte(40 * GB, 1);
         assertThat(tooSmall.lastComplaint).isNotNull();
         assertThat(tooSmall.slowedSeconds).isZero();
+    }
+
+    /** The default binlog budget of a disk of 100 GB, and the rate of a snapshot on two cores: see docs/operating/sizing.md. */
+    @ParameterizedTest
+    @ValueSource(ints = {2, 10})
+    void aPartitionOfTheLargestDefaultSizeIsRebuiltByOneSnapshot(int megabytesPerSecond) {
+        var world = new CatchUpWorld(1, Bug.NONE);
+        world.budget = 10 * GB;
+        var partition = world.add(megabytesPerSecond * 1e6, SplitSettings.DEFAULT.maxBytes(), 17e6);
+        world.run(HOUR);
+        assertThat(partition.isDone).isTrue();
+        assertThat(partition.snapshots).isOne();
+        assertThat(partition.slowedSeconds > 0).isEqualTo(megabytesPerSecond == 10);
     }
 
     /** The policy first sees the receiver when it needs more than its free share. */

@@ -1,5 +1,6 @@
 package io.aitta.topology.balancer;
 
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import java.util.Arrays;
 import java.util.function.IntToDoubleFunction;
@@ -33,16 +34,23 @@ final class ResourceShares {
     /**
      * @param used by node; this object changes the array
      * @param capacities by node, in any unit; 0 for a node that should carry nothing
+     * @param isKnown whether {@code used} has all that the node uses
      * @param leastTolerance by node, a deviation that is too small to matter; above 0
      */
-    ResourceShares(double[] used, double[] capacities, IntToDoubleFunction leastTolerance) {
+    ResourceShares(double[] used, double[] capacities, IntPredicate isKnown, IntToDoubleFunction leastTolerance) {
         this.used = used;
-        double capacity = Arrays.stream(capacities).sum();
-        double level = capacity > 0 ? Arrays.stream(used).sum() / capacity : 0;
+        // Unknown amounts must not lower the shares, or all nodes with known amounts would seem to exceed theirs.
+        double level = Math.max(level(used, capacities, node -> true), level(used, capacities, isKnown));
         shares = Arrays.stream(capacities).map(own -> own * level).toArray();
         tolerances = new double[used.length];
         Arrays.setAll(tolerances, node -> Math.max(TOLERANCE * shares[node], leastTolerance.applyAsDouble(node)));
         meanTolerance = Arrays.stream(tolerances).average().orElse(1);
+    }
+
+    private static double level(double[] used, double[] capacities, IntPredicate counts) {
+        double capacity = IntStream.range(0, used.length).filter(counts).mapToDouble(node -> capacities[node]).sum();
+        double total = IntStream.range(0, used.length).filter(counts).mapToDouble(node -> used[node]).sum();
+        return capacity > 0 ? total / capacity : 0;
     }
 
     /** By how many tolerances the node exceeds its share; negative if the node has less than its share. */

@@ -18,6 +18,9 @@ import java.util.function.Predicate;
 /**
  * What the balancer remembers between plans: the last measurements, how long each imbalance has lasted, and which
  * partitions rest. A new orchestrator remembers nothing, so it waits before it changes anything. Not thread-safe.
+ *
+ * <p>The last measurement stands in for a missing one. Otherwise each late report would change the shares of all nodes,
+ * and after a transfer the partition's nodes would be unusable until the new primary has its first average.
  */
 public final class CostHistory {
     /** How often the balance is reviewed. A review is a new plan. */
@@ -26,18 +29,10 @@ public final class CostHistory {
     /** How long a partition is left alone after it was changed for its cost. */
     static final long REST_NANOS = MINUTES.toNanos(30);
 
-    /**
-     * How long a measurement stands in for missing ones. A new primary needs minutes for its first average, and until
-     * then the balancer could not use any of the partition's nodes.
-     */
-    private static final long MEMORY_NANOS = MINUTES.toNanos(5);
-
-    private record MeasuredNode(Costs.Capacity capacity, long atNanos) {}
-
-    private record MeasuredPartition(SlotRange slots, Costs.Cost cost, long atNanos) {}
+    private record MeasuredPartition(SlotRange slots, Costs.Cost cost) {}
 
     private final boolean automatic;
-    private final Map<NodeId, MeasuredNode> nodes = new HashMap<>();
+    private final Map<NodeId, Costs.Capacity> nodes = new HashMap<>();
     private final Map<PartitionId, MeasuredPartition> partitions = new HashMap<>();
     private final Map<Imbalance, Long> sinceNanos = new HashMap<>();
     private final Map<PartitionId, Long> changedAtNanos = new HashMap<>();
@@ -58,28 +53,25 @@ public final class CostHistory {
 
     /** Records a measurement, and returns the input for a plan. */
     Costs update(Topology topology, ClusterUsage usage, long now) {
-        usage.nodes()
-                .forEach((id, node) ->
-                        nodes.put(id, new MeasuredNode(new Costs.Capacity(node.capacityBytes(), node.cores()), now)));
-        nodes.values().removeIf(node -> now - node.atNanos > MEMORY_NANOS);
+        usage.nodes().forEach((id, node) -> nodes.put(id, new Costs.Capacity(node.capacityBytes(), node.cores())));
+        nodes.keySet().removeIf(id -> topology.node(id).isEmpty());
         usage.partitions().forEach((id, partition) -> partition.load().ifPresent(load -> {
             long bytes = Math.max(partition.bytes(), usage.disks().bytesOf(id));
             var cost = new Costs.Cost(bytes, load.primaryCores(), load.secondaryCores());
-            partitions.put(id, new MeasuredPartition(partition.slots(), cost, now));
+            partitions.put(id, new MeasuredPartition(partition.slots(), cost));
         }));
-        partitions.entrySet().removeIf(entry -> now - entry.getValue().atNanos > MEMORY_NANOS
-                || topology.partition(entry.getKey())
+        partitions.entrySet().removeIf(entry -> topology.partition(entry.getKey())
                         .filter(partition -> partition.slots().equals(entry.getValue().slots))
                         .isEmpty());
         updateRests(topology, now);
 
-        var capacities = new HashMap<NodeId, Costs.Capacity>();
-        nodes.forEach((id, node) -> capacities.put(id, node.capacity));
         var costs = new HashMap<PartitionId, Costs.Cost>();
         partitions.forEach((id, partition) -> costs.put(id, partition.cost));
         var lasted = new HashMap<Imbalance, Long>();
         sinceNanos.forEach((imbalance, since) -> lasted.put(imbalance, now - since));
-        return new Costs(capacities, costs, lasted, changedAtNanos.keySet(), automatic);
+        // The last report of a silent node may show a burst that is long over.
+        lasted.keySet().removeIf(imbalance -> !usage.nodes().containsKey(imbalance.node()));
+        return new Costs(nodes, costs, lasted, changedAtNanos.keySet(), automatic);
     }
 
     private void updateRests(Topology topology, long now) {

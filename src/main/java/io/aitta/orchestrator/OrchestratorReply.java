@@ -1,12 +1,12 @@
 package io.aitta.orchestrator;
 
-import org.jspecify.annotations.Nullable;
 import io.aitta.platform.config.CborMessage;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.balancer.SpaceShortage;
 import java.util.List;
 import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
 
 /** The orchestrator's response to a request. */
 public sealed interface OrchestratorReply extends CborMessage {
@@ -51,7 +51,8 @@ public sealed interface OrchestratorReply extends CborMessage {
      * @param balance what the balancer does about CPU time and bytes, or why it does nothing. Null before the first plan,
      *     and from an orchestrator of release 0.5.0
      */
-    record Status(long epoch, OptionalInt movesPlanned, List<SpaceShortage> shortages, @Nullable String balance) implements OrchestratorReply {
+    record Status(long epoch, OptionalInt movesPlanned, List<SpaceShortage> shortages, @Nullable String balance)
+            implements OrchestratorReply {
         public static final Status UNKNOWN = new Status(0, OptionalInt.empty(), List.of(), null);
     }
 }

@@ -138,7 +138,8 @@ final class ReconcilerLoop {
     OrchestratorReply.Status status() {
         return last == null
                 ? OrchestratorReply.Status.UNKNOWN
-                : new OrchestratorReply.Status(lastEpoch, OptionalInt.of(last.planned()), last.shortages(), last.balance());
+                : new OrchestratorReply.Status(
+                        lastEpoch, OptionalInt.of(last.planned()), last.shortages(), last.balance());
     }
 
     void topologyChanged(Topology now) {

@@ -712,7 +712,8 @@ class OrchestratorTest {
                     reports.isEmpty() ? List.of(told) : List.of(),
                     Set.of(PartitionId.META),
                     4,
-                    List.of(), "",
+                    List.of(),
+                    "",
                     Long.MAX_VALUE);
         };
         agents.reports(metaReport());
@@ -761,8 +762,8 @@ class OrchestratorTest {
 
     @Test
     void aNodeThatDidNotReportInTimeGetsALongerTimeout() {
-        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) ->
-                new Reconciler.Actions(List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), "", Long.MAX_VALUE);
+        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> new Reconciler.Actions(
+                List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), "", Long.MAX_VALUE);
         var held = agents.hold(new NodeId("n1"));
         bootstrapped();
         registrar.awaitAssert(() -> assertThat(agents.asked).hasSize(1));
@@ -815,7 +816,8 @@ class OrchestratorTest {
                 topology.moves().balancingPaused() || reports.isEmpty() ? List.of() : List.of(told),
                 Set.of(PartitionId.META),
                 0,
-                List.of(), "",
+                List.of(),
+                "",
                 Long.MAX_VALUE);
         agents.reports(metaReport());
         var orchestrator = start();
@@ -875,7 +877,8 @@ class OrchestratorTest {
                     List.of(),
                     Set.of(),
                     0,
-                    List.of(), "",
+                    List.of(),
+                    "",
                     Long.MAX_VALUE);
         };
         bootstrapped();

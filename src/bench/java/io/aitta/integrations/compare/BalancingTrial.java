@@ -68,12 +68,10 @@ final class BalancingTrial implements Callable<Integer> {
         try (var cluster = new TableCluster(options.servers(NODES, "balancing"), options.launcher, javaOptions);
                 var quotas = Closer.create()) {
             pause(cluster, true);
-            List<AittaTable> busy = IntStream.range(0, TABLES)
-                    .mapToObj(number -> cluster.create("t" + number, 1))
-                    .toList()
-                    .stream()
-                    .filter(one -> preferredPrimaryOf(cluster, one).equals("n0"))
-                    .toList();
+            List<AittaTable> busy =
+                    IntStream.range(0, TABLES).mapToObj(number -> cluster.create("t" + number, 1)).toList().stream()
+                            .filter(one -> preferredPrimaryOf(cluster, one).equals("n0"))
+                            .toList();
             run(busy, options.warmUp);
             for (int node = 0; node < NODES; node++) {
                 quotas.register(cluster.limitCpu(node, quota));
@@ -83,7 +81,9 @@ final class BalancingTrial implements Callable<Integer> {
             measure("during balancing", cluster, busy, balanceFor);
             gain = measure("after", cluster, busy, options.duration) / before;
             cluster.servers.requireAlive();
-            System.err.println(cluster.admin().listMigrations(ListMigrationsRequest.getDefaultInstance()).getBalance());
+            System.err.println(cluster.admin()
+                    .listMigrations(ListMigrationsRequest.getDefaultInstance())
+                    .getBalance());
         }
         String conditions = Report.format(
                 "Balancing gave %.2f times the throughput. Each node had %d %% of a core, and %d %% of the requests were writes.",
@@ -93,12 +93,18 @@ final class BalancingTrial implements Callable<Integer> {
     }
 
     private static void pause(TableCluster cluster, boolean paused) {
-        cluster.admin().pauseBalancing(PauseBalancingRequest.newBuilder().setPaused(paused).build());
+        cluster.admin()
+                .pauseBalancing(
+                        PauseBalancingRequest.newBuilder().setPaused(paused).build());
     }
 
     private static String preferredPrimaryOf(TableCluster cluster, AittaTable one) {
         var request = DescribeTableRequest.newBuilder().setName(one.name()).build();
-        return cluster.admin().describeTable(request).getPartitions(0).getReplicas(0).getNode();
+        return cluster.admin()
+                .describeTable(request)
+                .getPartitions(0)
+                .getReplicas(0)
+                .getNode();
     }
 
     /** Returns the successful requests a second. */

@@ -1,11 +1,11 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.Partition;

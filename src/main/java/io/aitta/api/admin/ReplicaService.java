@@ -1,8 +1,5 @@
 package io.aitta.api.admin;
 
-import io.aitta.proto.v1.MoveCause;
-import io.aitta.topology.reconciler.CostHistory;
-import io.aitta.topology.reconciler.ClusterUsage;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -23,6 +20,7 @@ import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
+import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.PlannedMove;
 import io.aitta.proto.v1.RebalanceRequest;
@@ -43,6 +41,8 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskBudget;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.balancer.Planner;
+import io.aitta.topology.reconciler.ClusterUsage;
+import io.aitta.topology.reconciler.CostHistory;
 import io.aitta.topology.reconciler.PartitionReport;
 import java.util.Comparator;
 import java.util.List;
@@ -217,7 +217,9 @@ record ReplicaService(
         var costs = CostHistory.costsOf(topology, usage);
         var plan = Planner.plan(
                 due(topology, table), new Planner.Conditions(live.health().up(), lost, usage.disks(), costs));
-        var message = RebalanceResponse.newBuilder().setEpoch(topology.epoch().value()).setBalance(plan.balance());
+        var message = RebalanceResponse.newBuilder()
+                .setEpoch(topology.epoch().value())
+                .setBalance(plan.balance());
         plan.moves().stream()
                 .filter(move -> wanted.test(move.partition()))
                 .forEach(move -> message.addMoves(change(move.partition(), move.reason())
@@ -231,7 +233,9 @@ record ReplicaService(
         transfers.stream()
                 .filter(transfer -> !transfer.reason().isEmpty())
                 .forEach(transfer -> message.addTransfers(change(transfer.partition(), transfer.reason())
-                        .setFrom(topology.preferredPrimaryOf(topology.partition(transfer.partition()).orElseThrow()).value())
+                        .setFrom(topology.preferredPrimaryOf(
+                                        topology.partition(transfer.partition()).orElseThrow())
+                                .value())
                         .setTo(transfer.primary().value())
                         .setCause(MoveCause.MOVE_CAUSE_BALANCE)));
         return message.setPrimariesToTransfer(transfers.size()).build();

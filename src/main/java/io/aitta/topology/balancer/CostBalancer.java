@@ -150,7 +150,8 @@ final class CostBalancer {
             // A split makes its table due, and may itself be the result of a burst. Its halves are not measured yet.
             if (table.table().balanceDue()
                     && !table.isOfCoordinator()
-                    && table.projections().stream().allMatch(one -> costs.partitions().containsKey(one.id()))) {
+                    && table.projections().stream()
+                            .allMatch(one -> costs.partitions().containsKey(one.id()))) {
                 due.add(table.table().name());
             }
             for (ProjectedPartition projected : table.projections()) {
@@ -296,9 +297,8 @@ final class CostBalancer {
         if (relieved.contains(problem.imbalance)) {
             return "changes are planned";
         }
-        boolean areAllDue = tables.stream()
-                .map(TablePlan::table)
-                .allMatch(table -> table.isMeta() || table.balanceDue());
+        boolean areAllDue =
+                tables.stream().map(TablePlan::table).allMatch(table -> table.isMeta() || table.balanceDue());
         if (areAllDue || hasLasted(problem, waitForMoves(problem))) {
             return "no transfer or move helps now. Partitions may be too large, placed by hand, recently moved,"
                     + " or held by their zones or by a lack of disk space";

@@ -62,7 +62,8 @@ final class LearnerBalancer {
             Optional<Integer> to = taken.contains(projected.id())
                     ? Optional.empty()
                     : repair.nodeForLearner(projected, List.of(), projected.learnerGroupOf(from));
-            if (to.filter(node -> replicaCounts.improvesBalance(projected, node, from)).isPresent()) {
+            if (to.filter(node -> replicaCounts.improvesBalance(projected, node, from))
+                    .isPresent()) {
                 taken.add(projected.id());
                 PlannedMove move = repair.replaceLearner(projected, from, to.get(), MOVE_CAUSE_BALANCE);
                 replicaCounts.apply(projected, move);

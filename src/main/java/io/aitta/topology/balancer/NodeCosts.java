@@ -50,8 +50,10 @@ final class NodeCosts {
             }
         }
         double[] cores = reported(Capacity::cores);
-        cpu = new ResourceShares(usedCores, capacities(cores), node -> measured[node], node -> NEGLIGIBLE_CPU * cores[node]);
-        bytes = new ResourceShares(usedBytes, capacities(reported(Capacity::bytes)), node -> true, node -> NEGLIGIBLE_BYTES);
+        cpu = new ResourceShares(
+                usedCores, capacities(cores), node -> measured[node], node -> NEGLIGIBLE_CPU * cores[node]);
+        bytes = new ResourceShares(
+                usedBytes, capacities(reported(Capacity::bytes)), node -> true, node -> NEGLIGIBLE_BYTES);
     }
 
     /** By node, one of its capacities. A node that has not reported counts as average. */

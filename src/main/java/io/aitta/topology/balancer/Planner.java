@@ -1,8 +1,5 @@
 package io.aitta.topology.balancer;
 
-import java.util.stream.Stream;
-import java.util.HashSet;
-import java.util.ArrayList;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.MoveCause;
@@ -10,15 +7,18 @@ import io.aitta.topology.Move;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Preference;
 import io.aitta.topology.Topology;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Plans which replicas to move where. A pure function of weights, zones, disk space, costs and the current placement.
@@ -65,7 +65,11 @@ public final class Planner {
             List<SpaceShortage> shortages,
             Set<Imbalance> imbalances,
             String balance) {
-        public Plan(List<PlannedMove> moves, List<Preference> preferences, Set<String> unbalanced, List<SpaceShortage> shortages) {
+        public Plan(
+                List<PlannedMove> moves,
+                List<Preference> preferences,
+                Set<String> unbalanced,
+                List<SpaceShortage> shortages) {
             this(moves, preferences, unbalanced, shortages, Set.of(), "");
         }
 
@@ -113,13 +117,16 @@ public final class Planner {
         var byCost = new CostBalancer(topology, tables, nodes, costs, conditions.costs(), fixed).plan();
         preferences.addAll(byCost.transfers());
 
-        List<PlannedMove> moves = Stream.concat(tables.stream().flatMap(table -> table.moves().stream()), byCost.moves().stream())
+        List<PlannedMove> moves = Stream.concat(
+                        tables.stream().flatMap(table -> table.moves().stream()), byCost.moves().stream())
                 // Among moves with the same cause, those of _meta come first: no move can begin or end without its
                 // majority.
                 .sorted(Comparator.comparing(PlannedMove::cause)
                         .thenComparing(move -> !move.partition().equals(PartitionId.META)))
                 .toList();
-        Set<String> changing = Stream.concat(preferences.stream().map(Preference::partition), byCost.moves().stream().map(PlannedMove::partition))
+        Set<String> changing = Stream.concat(
+                        preferences.stream().map(Preference::partition),
+                        byCost.moves().stream().map(PlannedMove::partition))
                 .map(PartitionId::table)
                 .collect(Collectors.toSet());
         Set<String> unbalanced = tables.stream()
@@ -132,7 +139,9 @@ public final class Planner {
                 moves,
                 preferences,
                 unbalanced,
-                nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of(), byCost.imbalances(), byCost.summary());
+                nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of(),
+                byCost.imbalances(),
+                byCost.summary());
     }
 
     /**
@@ -145,7 +154,8 @@ public final class Planner {
         Set<PartitionId> moving = moves.stream().map(PlannedMove::partition).collect(Collectors.toSet());
         var shortages = new LinkedHashMap<Map.Entry<MoveCause, NodeId>, SpaceShortage>();
         var unlimited = new DiskCapacity(Map.of(), conditions.capacity().partitionBytes());
-        for (PlannedMove wanted : plan(topology, new Conditions(conditions.up(), conditions.lost(), unlimited, conditions.costs()))
+        for (PlannedMove wanted : plan(
+                        topology, new Conditions(conditions.up(), conditions.lost(), unlimited, conditions.costs()))
                 .moves()) {
             if (!moving.contains(wanted.partition()) && !budget.fits(wanted)) {
                 NodeId to = wanted.to().orElseThrow();

@@ -2,8 +2,6 @@ package io.aitta.topology.balancer;
 
 import static java.util.Objects.requireNonNull;
 
-import java.util.stream.Collectors;
-import java.util.Set;
 import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;
@@ -12,7 +10,9 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -78,7 +78,8 @@ final class PrimaryBalancer {
     Set<PartitionId> tiedTogether() {
         boolean isFollowed = tables.stream().anyMatch(this::follows);
         return tables.stream()
-                .filter(table -> follows(table) || isFollowed && table.projections().get(0) == firstDatabase)
+                .filter(table ->
+                        follows(table) || isFollowed && table.projections().get(0) == firstDatabase)
                 .map(table -> table.projections().get(0).id())
                 .collect(Collectors.toSet());
     }

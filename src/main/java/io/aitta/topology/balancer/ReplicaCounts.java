@@ -65,7 +65,9 @@ final class ReplicaCounts {
         if (hasData != projected.isHeldBy(other)) {
             return hasData;
         }
-        int byCost = costs.isLarge(projected) ? Double.compare(costs.priceOf(projected, node), costs.priceOf(projected, other)) : 0;
+        int byCost = costs.isLarge(projected)
+                ? Double.compare(costs.priceOf(projected, node), costs.priceOf(projected, other))
+                : 0;
         return (byCost != 0 ? byCost : compareFullness(node, other, 1)) < 0;
     }
 

@@ -1,9 +1,9 @@
 package io.aitta.topology.balancer;
 
-import java.util.function.IntPredicate;
-import java.util.stream.IntStream;
 import java.util.Arrays;
+import java.util.function.IntPredicate;
 import java.util.function.IntToDoubleFunction;
+import java.util.stream.IntStream;
 
 /**
  * How the nodes share one resource, CPU time or bytes. Deviations from a node's share are measured in
@@ -48,8 +48,14 @@ final class ResourceShares {
     }
 
     private static double level(double[] used, double[] capacities, IntPredicate counts) {
-        double capacity = IntStream.range(0, used.length).filter(counts).mapToDouble(node -> capacities[node]).sum();
-        double total = IntStream.range(0, used.length).filter(counts).mapToDouble(node -> used[node]).sum();
+        double capacity = IntStream.range(0, used.length)
+                .filter(counts)
+                .mapToDouble(node -> capacities[node])
+                .sum();
+        double total = IntStream.range(0, used.length)
+                .filter(counts)
+                .mapToDouble(node -> used[node])
+                .sum();
         return capacity > 0 ? total / capacity : 0;
     }
 
@@ -87,9 +93,13 @@ final class ResourceShares {
 
     /** The same for a change of several nodes. {@code more} has what each node gets, or loses if it is negative. */
     boolean isHarmless(double[] more) {
-        return IntStream.range(0, more.length).mapToDouble(node -> growth(node, more[node])).sum() <= 0
+        return IntStream.range(0, more.length)
+                                .mapToDouble(node -> growth(node, more[node]))
+                                .sum()
+                        <= 0
                 || IntStream.range(0, more.length)
-                        .allMatch(node -> Math.signum(more[node]) * (excess(node) + more[node] / tolerances[node]) <= BALANCED);
+                        .allMatch(node ->
+                                Math.signum(more[node]) * (excess(node) + more[node] / tolerances[node]) <= BALANCED);
     }
 
     void add(int node, double amount) {

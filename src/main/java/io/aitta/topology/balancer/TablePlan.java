@@ -102,7 +102,9 @@ final class TablePlan {
             if (projected.isMoving()) {
                 continue;
             }
-            List<Integer> target = balance.filter(all -> !costs.isLarge(projected)).map(all -> all.target(partition)).orElse(List.of());
+            List<Integer> target = balance.filter(all -> !costs.isLarge(projected))
+                    .map(all -> all.target(partition))
+                    .orElse(List.of());
             repair.moveFor(projected, target)
                     .or(() -> balance.flatMap(all -> all.moveFor(partition)))
                     .map(move -> repair.inPlace(projected, move))

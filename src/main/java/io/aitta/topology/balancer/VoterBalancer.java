@@ -78,12 +78,16 @@ final class VoterBalancer {
         List<Integer> target = targets.get(partition);
         return !voters.containsAll(target)
                 && (voters.size() < target.size()
-                        || voters.stream().filter(from -> !target.contains(from)).anyMatch(from -> target.stream()
-                                .anyMatch(to -> !voters.contains(to) && isAllowed(partition, from, to))));
+                        || voters.stream()
+                                .filter(from -> !target.contains(from))
+                                .anyMatch(from -> target.stream()
+                                        .anyMatch(to -> !voters.contains(to) && isAllowed(partition, from, to))));
     }
 
     private boolean isAllowed(int partition, int from, int to) {
-        return shares.carrier(from) < 0 || costs.isTie(projections.get(partition), from, to) || !shares.hasZonesRight(partition);
+        return shares.carrier(from) < 0
+                || costs.isTie(projections.get(partition), from, to)
+                || !shares.hasZonesRight(partition);
     }
 
     /**

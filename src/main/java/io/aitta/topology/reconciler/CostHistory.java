@@ -61,8 +61,8 @@ public final class CostHistory {
             partitions.put(id, new MeasuredPartition(partition.slots(), cost));
         }));
         partitions.entrySet().removeIf(entry -> topology.partition(entry.getKey())
-                        .filter(partition -> partition.slots().equals(entry.getValue().slots))
-                        .isEmpty());
+                .filter(partition -> partition.slots().equals(entry.getValue().slots))
+                .isEmpty());
         updateRests(topology, now);
 
         var costs = new HashMap<PartitionId, Costs.Cost>();

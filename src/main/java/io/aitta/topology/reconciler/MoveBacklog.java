@@ -112,7 +112,8 @@ final class MoveBacklog {
                 && !(plan.shortages().isEmpty() && waiting.stream().allMatch(budget::fits))) {
             // Replan periodically, because changes in free space do not raise an event.
             replan(now, usage);
-            arePreferencesGiven &= plan.preferences().stream().allMatch(transfer -> transfer.reason().isEmpty());
+            arePreferencesGiven &= plan.preferences().stream()
+                    .allMatch(transfer -> transfer.reason().isEmpty());
         }
     }
 

@@ -167,7 +167,8 @@ public final class Reconciler {
                 backlog.size(),
                 backlog.shortages(),
                 backlog.balance(),
-                Math.min(wakeAt(topology, usage, !watch.isEmpty(), nowNanos), mayWrite ? Long.MAX_VALUE : writeAtNanos));
+                Math.min(
+                        wakeAt(topology, usage, !watch.isEmpty(), nowNanos), mayWrite ? Long.MAX_VALUE : writeAtNanos));
     }
 
     /** The commands for the topology that are due. Some are returned only once, so the caller must not drop them. */

@@ -106,7 +106,9 @@ final class PrimaryRules {
             NodeId node = preference.primary();
             if (!topology.partition(id).orElseThrow().preferredPrimary().equals(node)) {
                 next.update(id, partition -> partition.withOrder(node, 0))
-                        .describe("%s prefers node %s as its primary%s", Descriptions.of(id), node, Descriptions.because(preference.reason()));
+                        .describe(
+                                "%s prefers node %s as its primary%s",
+                                Descriptions.of(id), node, Descriptions.because(preference.reason()));
             }
         });
         return next;

@@ -146,11 +146,14 @@ class CostBalancerTest {
 
     @Test
     void countsDoNotUndoABalanceOfCosts() {
-        world.nodes("n1", "n2").table("t", 2, "n1 n2", "n2 n1", "n2 n1", "n2 n1").balance("t");
+        world.nodes("n1", "n2")
+                .table("t", 2, "n1 n2", "n2 n1", "n2 n1", "n2 n1")
+                .balance("t");
         cost(0, 3, 0);
         cost(0, 1, 1, 2, 3);
         world.table("u", 1, "n1", "n2", "n2", "n2").balance("u");
-        world.partitions("u").forEach(one -> costs.put(one.id(), new Costs.Cost(one.id().partition() == 0 ? 3 * GIB : GIB, 0, 0)));
+        world.partitions("u")
+                .forEach(one -> costs.put(one.id(), new Costs.Cost(one.id().partition() == 0 ? 3 * GIB : GIB, 0, 0)));
         assertThat(after(0).moves()).isEmpty();
         assertThat(after(0).preferences()).isEmpty();
         assertThat(after(0).unbalanced()).isEmpty();

@@ -72,7 +72,10 @@ class PlannerTest {
     void nothingIsPlannedForANewlyCreatedTable() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3", "n4").placed("t", 3, 50).balance("t");
-        assertThat(world.plan()).usingRecursiveComparison().ignoringFields("balance").isEqualTo(new Planner.Plan(List.of(), List.of(), tables()));
+        assertThat(world.plan())
+                .usingRecursiveComparison()
+                .ignoringFields("balance")
+                .isEqualTo(new Planner.Plan(List.of(), List.of(), tables()));
     }
 
     @Test
@@ -275,11 +278,17 @@ class PlannerTest {
     void aNewNodeIsFilledOnlyWhenBalanceIsDueAndNotPaused() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2", "n3").placed("t", 3, 40).nodes("n4");
-        assertThat(world.plan()).usingRecursiveComparison().ignoringFields("balance").isEqualTo(new Planner.Plan(List.of(), List.of(), tables()));
+        assertThat(world.plan())
+                .usingRecursiveComparison()
+                .ignoringFields("balance")
+                .isEqualTo(new Planner.Plan(List.of(), List.of(), tables()));
         world.balance("t");
         assertThat(world.planned()).hasSize(30).extracting(PlannedMove::cause).containsOnly(MOVE_CAUSE_BALANCE);
         world.pauseBalancing();
-        assertThat(world.plan()).usingRecursiveComparison().ignoringFields("balance").isEqualTo(new Planner.Plan(List.of(), List.of(), tables("t")));
+        assertThat(world.plan())
+                .usingRecursiveComparison()
+                .ignoringFields("balance")
+                .isEqualTo(new Planner.Plan(List.of(), List.of(), tables("t")));
     }
 
     @Test
@@ -339,7 +348,10 @@ class PlannerTest {
                 new PlanWorld().nodes("n1", "n2").table("t", 1, "n1", "n1").balance("t");
         assertThat(world.planned()).hasSize(1);
         world.begin(PlannedMove.replace(FIRST, id("n1"), id("n2"), MOVE_CAUSE_BALANCE));
-        assertThat(world.plan()).usingRecursiveComparison().ignoringFields("balance").isEqualTo(new Planner.Plan(List.of(), List.of(), tables("t")));
+        assertThat(world.plan())
+                .usingRecursiveComparison()
+                .ignoringFields("balance")
+                .isEqualTo(new Planner.Plan(List.of(), List.of(), tables("t")));
         assertThat(world.lost("n2").planned()).isEmpty();
     }
 

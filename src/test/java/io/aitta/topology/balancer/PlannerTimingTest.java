@@ -2,18 +2,18 @@ package io.aitta.topology.balancer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.PartitionId;
 import io.aitta.common.NodeId;
-import java.util.Set;
-import java.util.Random;
-import java.util.HashMap;
+import io.aitta.common.PartitionId;
 import io.aitta.multijvm.Timing;
 import io.aitta.topology.Topology;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Random;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -73,7 +73,8 @@ class PlannerTimingTest {
         }
         var costs = new Costs(capacities, partitions, lasted, Set.of(), true);
         var conditions = new Planner.Conditions(capacities.keySet(), Set.of(), DiskCapacity.UNLIMITED, costs);
-        assertThat(cpuMillis("five empty nodes, skewed load", topology, conditions)).isLessThan(LIMIT_MILLIS);
+        assertThat(cpuMillis("five empty nodes, skewed load", topology, conditions))
+                .isLessThan(LIMIT_MILLIS);
     }
 
     private static PlanWorld large(int zones) {

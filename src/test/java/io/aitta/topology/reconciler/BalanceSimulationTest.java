@@ -3,11 +3,11 @@ package io.aitta.topology.reconciler;
 import static io.aitta.topology.reconciler.SkewedTables.STEPS_PER_HOUR;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.AlterTableRequest;
-import io.aitta.topology.TableInfo;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.Costs;
 import io.aitta.topology.balancer.Imbalance;
@@ -43,16 +43,19 @@ class BalanceSimulationTest {
             var partitions = new HashMap<>(costs.partitions());
             var lasted = new HashMap<>(costs.lastedNanos());
             if (this == NO_WAIT) {
-                topology.nodes().forEach(node -> lasted.put(new Imbalance(node.id(), Imbalance.Kind.BUSY), Long.MAX_VALUE));
+                topology.nodes()
+                        .forEach(node -> lasted.put(new Imbalance(node.id(), Imbalance.Kind.BUSY), Long.MAX_VALUE));
             } else if (this == MISSING_LOAD_IS_ZERO) {
                 // A node that has not reported has no free space.
                 topology.partitions().stream()
                         .filter(partition -> real.capacity().availableBytes().get(partition.preferredPrimary()) == 0)
-                        .forEach(partition -> partitions.computeIfPresent(partition.id(), (id, cost) -> new Costs.Cost(cost.bytes(), 0, 0)));
+                        .forEach(partition -> partitions.computeIfPresent(
+                                partition.id(), (id, cost) -> new Costs.Cost(cost.bytes(), 0, 0)));
             } else if (this == COUNTS_IGNORE_COSTS && topology.tables().stream().anyMatch(TableInfo::balanceDue)) {
                 partitions.replaceAll((id, cost) -> new Costs.Cost(1, 0, 0));
             }
-            var planted = new Costs(costs.nodes(), partitions, lasted, this == NO_REST ? Set.of() : costs.resting(), true);
+            var planted =
+                    new Costs(costs.nodes(), partitions, lasted, this == NO_REST ? Set.of() : costs.resting(), true);
             return Planner.plan(topology, new Planner.Conditions(real.up(), real.lost(), real.capacity(), planted));
         }
     }
@@ -99,7 +102,8 @@ class BalanceSimulationTest {
             movedBefore = hour == 24 ? world.bytesMoved : movedBefore;
             for (var table : means.entrySet()) {
                 // The tables peak up to four hours apart.
-                double angle = 2 * Math.PI * (hour + Math.floorMod(table.getKey().hashCode(), 5)) / 24;
+                double angle =
+                        2 * Math.PI * (hour + Math.floorMod(table.getKey().hashCode(), 5)) / 24;
                 world.cores.put(table.getKey(), table.getValue() * (1 + 0.5 * Math.sin(angle)));
             }
             world.run(STEPS_PER_HOUR);
@@ -116,8 +120,12 @@ class BalanceSimulationTest {
 
     private static void isCalm(SkewedTables world) {
         // Noise or a burst may split a partition that is at a threshold, and its halves must then be placed.
-        world.cores.keySet().forEach(table -> world.cluster.admin(
-                AlterTableRequest.newBuilder().setName(table).setManualSplits(true).build()));
+        world.cores
+                .keySet()
+                .forEach(table -> world.cluster.admin(AlterTableRequest.newBuilder()
+                        .setName(table)
+                        .setManualSplits(true)
+                        .build()));
         world.noise = 0;
         world.settle();
         world.cluster.newOrchestrator();
@@ -125,7 +133,9 @@ class BalanceSimulationTest {
 
         world.noise = 0.1;
         List<Change> changes = world.run(3 * STEPS_PER_HOUR);
-        assertThat(changes).as("changes by noise in three hours").hasSizeLessThan(world.cluster.topology.nodes().size());
+        assertThat(changes)
+                .as("changes by noise in three hours")
+                .hasSizeLessThan(world.cluster.topology.nodes().size());
         isNeverUndone(changes, 3 * STEPS_PER_HOUR);
         world.noise = 0;
         world.settle();
@@ -148,14 +158,18 @@ class BalanceSimulationTest {
         world.settle();
 
         world.missing = 0.3;
-        assertThat(world.run(2 * STEPS_PER_HOUR)).as("changes while reports are missing").isEmpty();
+        assertThat(world.run(2 * STEPS_PER_HOUR))
+                .as("changes while reports are missing")
+                .isEmpty();
         world.missing = 0;
         world.settle();
 
         long movedBefore = world.bytesMoved;
         world.cluster.admin(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()));
         world.settle();
-        assertThat(world.bytesMoved - movedBefore).as("bytes moved for the counts").isZero();
+        assertThat(world.bytesMoved - movedBefore)
+                .as("bytes moved for the counts")
+                .isZero();
 
         // The load swings every 15 minutes, which outlasts the wait for a transfer.
         int first = world.changes.size();

@@ -2,8 +2,6 @@ package io.aitta.topology.reconciler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.function.BiFunction;
-import io.aitta.topology.balancer.Planner;
 import com.google.protobuf.Message;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
@@ -20,6 +18,7 @@ import io.aitta.topology.SplitPoints;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.balancer.DiskCapacity;
+import io.aitta.topology.balancer.Planner;
 import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
 import io.aitta.topology.rules.TopologyState;
@@ -32,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.ToLongBiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -65,7 +65,9 @@ final class GrowingCluster {
     private long now;
 
     GrowingCluster(SplitPolicy.Settings splits) {
-        this(new Reconciler.Settings(1_000, 1_000, 4, 1L << 60, 0, 1L << 60, 1L << 60, true, splits), List.of(node(1), node(2), node(3)));
+        this(
+                new Reconciler.Settings(1_000, 1_000, 4, 1L << 60, 0, 1L << 60, 1L << 60, true, splits),
+                List.of(node(1), node(2), node(3)));
     }
 
     /** @param nodes the first three nodes */

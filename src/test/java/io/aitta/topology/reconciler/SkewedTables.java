@@ -101,7 +101,8 @@ final class SkewedTables {
 
     private List<Double> zipf(double total) {
         int count = TABLES - UNSPLIT;
-        double sum = IntStream.rangeClosed(1, count).mapToDouble(rank -> 1.0 / rank).sum();
+        double sum =
+                IntStream.rangeClosed(1, count).mapToDouble(rank -> 1.0 / rank).sum();
         var parts = new ArrayList<Double>();
         IntStream.rangeClosed(1, count).forEach(rank -> parts.add(total / sum / rank));
         Collections.shuffle(parts, random);
@@ -113,7 +114,8 @@ final class SkewedTables {
         int number = units.size();
         var id = new NodeId("n" + (number + 1));
         units.put(id, 2 + number / 3 % 3);
-        return NodeInfo.unregistered(id, "i" + number, "h" + number, 1, 2, 3, "z" + number % 3, weighted ? units.get(id) : 1);
+        return NodeInfo.unregistered(
+                id, "i" + number, "h" + number, 1, 2, 3, "z" + number % 3, weighted ? units.get(id) : 1);
     }
 
     void join(int nodes) {
@@ -150,14 +152,18 @@ final class SkewedTables {
                 begun(move, before);
             }
             for (PartitionInfo partition : cluster.topology.partitions()) {
-                assertThat(partition.voters().stream().map(before::zoneOf).distinct().count() == 3)
+                assertThat(partition.voters().stream()
+                                        .map(before::zoneOf)
+                                        .distinct()
+                                        .count()
+                                == 3)
                         .as("%s has a voter in each zone", partition.id())
                         .isTrue();
                 before.partition(partition.id())
                         .map(PartitionInfo::preferredPrimary)
                         .filter(from -> !from.equals(partition.preferredPrimary()))
-                        .ifPresent(from ->
-                                changes.add(new Change(step, partition.id(), false, from, partition.preferredPrimary())));
+                        .ifPresent(from -> changes.add(
+                                new Change(step, partition.id(), false, from, partition.preferredPrimary())));
             }
         }
         return List.copyOf(changes.subList(first, changes.size()));
@@ -213,7 +219,8 @@ final class SkewedTables {
             available.put(node, 0L);
             if (random.nextDouble() >= missing) {
                 long capacity = units.get(node) * BYTES_PER_UNIT;
-                var usage = new NodeUsage(capacity, (long) storedOn(node), units.get(node) * CORES_PER_UNIT, coresOn(node));
+                var usage =
+                        new NodeUsage(capacity, (long) storedOn(node), units.get(node) * CORES_PER_UNIT, coresOn(node));
                 nodes.put(node, usage);
                 available.put(node, DiskCapacity.available(capacity - usage.storedBytes(), usage.storedBytes()));
                 if (usage.cores() - usage.usedCores() >= 1) {
@@ -230,16 +237,23 @@ final class SkewedTables {
             if (partition.voters().stream().anyMatch(nodes::containsKey)) {
                 sizes.put(id, size);
             }
-            if (partition.primary().map(Primary::node).filter(nodes::containsKey).isPresent()) {
+            if (partition
+                    .primary()
+                    .map(Primary::node)
+                    .filter(nodes::containsKey)
+                    .isPresent()) {
                 long bucket = size / SplitPoints.buckets(partition.slots());
-                var usage = new PartitionUsage(id, partition.slots(), size, bucket, Math.min(1, load / 4), Optional.empty());
+                var usage = new PartitionUsage(
+                        id, partition.slots(), size, bucket, Math.min(1, load / 4), Optional.empty());
                 boolean isKnown = previous.partition(id)
-                        .filter(old -> old.slots().equals(partition.slots()) && old.primary().equals(partition.primary()))
+                        .filter(old -> old.slots().equals(partition.slots())
+                                && old.primary().equals(partition.primary()))
                         .isPresent();
                 partitions.put(id, isKnown ? usage.withLoad(new PartitionLoad(load, SECONDARY * load)) : usage);
             }
         }
-        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, Set.copyOf(withIdleCore)).withNodes(nodes);
+        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, Set.copyOf(withIdleCore))
+                .withNodes(nodes);
     }
 
     long storedBytes() {
@@ -266,8 +280,13 @@ final class SkewedTables {
         var nodes = liveNodes().stream()
                 .filter(node -> measured.node(node).orElseThrow().takesReplicas())
                 .toList();
-        double mean = nodes.stream().mapToDouble(used).sum() / nodes.stream().mapToInt(units::get).sum();
-        return nodes.stream().mapToDouble(node -> used.applyAsDouble(node) / units.get(node)).max().orElseThrow() / mean;
+        double mean = nodes.stream().mapToDouble(used).sum()
+                / nodes.stream().mapToInt(units::get).sum();
+        return nodes.stream()
+                        .mapToDouble(node -> used.applyAsDouble(node) / units.get(node))
+                        .max()
+                        .orElseThrow()
+                / mean;
     }
 
     /** The tables grow, four of them swap their loads, a node fails, another is drained, and six join. */
@@ -308,7 +327,9 @@ final class SkewedTables {
         return "step %d: %d partitions, busiest %.2f, fullest %.2f, moved %.1f of %.1f TiB, %d transfers, %d moves"
                 .formatted(
                         step,
-                        measured.partitions().stream().filter(one -> bytesOf(one) > 0).count(),
+                        measured.partitions().stream()
+                                .filter(one -> bytesOf(one) > 0)
+                                .count(),
                         busiest(),
                         fullest(),
                         bytesMoved / 1024.0 / GIB,

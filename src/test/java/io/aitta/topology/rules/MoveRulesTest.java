@@ -86,10 +86,15 @@ class MoveRulesTest {
         String busy = "node n1 has 180 % of its share of CPU time";
         var transfer = new Preference(id, nodes(0).get(1), busy);
         assertThat(cluster.changes(new PreferPrimaries(List.of(transfer))))
-                .singleElement().asString().endsWith("as its primary, because " + busy);
-        var move = PlannedMove.replace(id, id("n1"), id("n4"), MOVE_CAUSE_BALANCE).because(busy);
+                .singleElement()
+                .asString()
+                .endsWith("as its primary, because " + busy);
+        var move =
+                PlannedMove.replace(id, id("n1"), id("n4"), MOVE_CAUSE_BALANCE).because(busy);
         assertThat(cluster.changes(new BeginMoves(cluster.topology(), List.of(move), 0)))
-                .singleElement().asString().endsWith("(for the balance), because " + busy);
+                .singleElement()
+                .asString()
+                .endsWith("(for the balance), because " + busy);
         assertThat(cluster.partition("default", 0).isPlacedByHand()).isFalse();
     }
 

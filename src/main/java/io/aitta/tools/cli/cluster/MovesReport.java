@@ -1,6 +1,5 @@
 package io.aitta.tools.cli.cluster;
 
-import java.util.stream.Stream;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
@@ -18,6 +17,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Formats migrations as text tables. */
 final class MovesReport {
@@ -161,7 +161,9 @@ final class MovesReport {
     /** Returns the table of planned transfers and moves, and the state of the balance; empty if there are neither. */
     static String plan(RebalanceResponse plan) {
         var changes = Stream.concat(
-                        plan.getTransfersList().stream().map(transfer -> transfer.toBuilder().setFrom("primary " + transfer.getFrom()).build()),
+                        plan.getTransfersList().stream().map(transfer -> transfer.toBuilder()
+                                .setFrom("primary " + transfer.getFrom())
+                                .build()),
                         plan.getMovesList().stream())
                 .toList();
         String table = changes.isEmpty()

@@ -79,7 +79,8 @@ final class RebalanceCommand extends AdminCliCommand {
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(true);
         RebalanceResponse rest = admin().rebalance(request.build());
         // Costs keep changing, and only the orchestrator knows which partitions rest. It has no such moves left.
-        long left = rest.getMovesList().stream().filter(move -> !move.hasReason()).count();
+        long left =
+                rest.getMovesList().stream().filter(move -> !move.hasReason()).count();
         return left == 0 ? Status.done(rest) : Status.pending(left + " moves have not begun");
     }
 }

@@ -367,10 +367,16 @@ class AdminCommandsTest extends SingleNodeFixture {
                         "{\"epoch\":\"50\",\"moves\":[{\"table\":\"users\",\"partition\":3,\"from\":\"n1\",\"to\":\"n4\","
                                 + "\"cause\":\"MOVE_CAUSE_BALANCE\",\"learner\":false}],\"primaries_to_transfer\":1,\"transfers\":[]}");
         String busy = "node n1 has 180 % of its share of CPU time";
-        proxy.stub(RebalanceRequest.class, plan.toBuilder()
-                .addTransfers(PlannedMove.newBuilder().setTable("hot").setFrom("n1").setTo("n2").setReason(busy))
-                .setBalance(busy + ": changes are planned")
-                .build());
+        proxy.stub(
+                RebalanceRequest.class,
+                plan.toBuilder()
+                        .addTransfers(PlannedMove.newBuilder()
+                                .setTable("hot")
+                                .setFrom("n1")
+                                .setTo("n2")
+                                .setReason(busy))
+                        .setBalance(busy + ": changes are planned")
+                        .build());
         shell.run("rebalance", "--dry-run")
                 .prints(
                         """

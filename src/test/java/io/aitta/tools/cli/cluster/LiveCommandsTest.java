@@ -296,7 +296,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .readTree(shell.run("-o", "json", "migrations", "--all").out());
         assertThat(json.fieldNames())
                 .toIterable()
-                .containsExactly("epoch", "migrations", "planned", "balancing_paused", "space_shortages", "balance");
+                .containsExactly("epoch", "migrations", "planned", "balancing_paused", "space_shortages");
         proxy.stub(ListMigrationsRequest.class, moves());
         shell.run("migrations").prints("nothing is being moved\n");
     }

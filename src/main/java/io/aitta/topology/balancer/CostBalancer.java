@@ -1,7 +1,6 @@
 package io.aitta.topology.balancer;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
-import static java.util.concurrent.TimeUnit.MINUTES;
 
 import io.aitta.common.PartitionId;
 import io.aitta.topology.PlannedMove;
@@ -32,11 +31,13 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class CostBalancer {
+    private static final long MINUTE_NANOS = 60_000_000_000L;
+
     /** How long an imbalance must last before a primary is transferred, or a replica is moved for its bytes. */
-    private static final long WAIT_NANOS = MINUTES.toNanos(1);
+    private static final long WAIT_NANOS = MINUTE_NANOS;
 
     /** How long a node must be busy before a replica is moved. A burst has left the averages by then. */
-    private static final long BUSY_WAIT_NANOS = MINUTES.toNanos(15);
+    private static final long BUSY_WAIT_NANOS = 15 * MINUTE_NANOS;
 
     /** Bounds the time for one plan. The next plan continues. */
     private static final int MAX_CHANGES = 500;
@@ -308,7 +309,7 @@ final class CostBalancer {
         }
         return hasLasted(problem, WAIT_NANOS)
                 ? "no primary transfer helps now, and replicas move only if this lasts for "
-                        + BUSY_WAIT_NANOS / MINUTES.toNanos(1) + " minutes"
+                        + BUSY_WAIT_NANOS / MINUTE_NANOS + " minutes"
                 : "waiting to see whether this lasts";
     }
 }

@@ -1,8 +1,5 @@
 package io.aitta.topology.reconciler;
 
-import static java.util.concurrent.TimeUnit.MINUTES;
-import static java.util.concurrent.TimeUnit.SECONDS;
-
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -24,10 +21,10 @@ import java.util.function.Predicate;
  */
 public final class CostHistory {
     /** How often the balance is reviewed. A review is a new plan. */
-    static final long REVIEW_NANOS = SECONDS.toNanos(20);
+    static final long REVIEW_NANOS = 20_000_000_000L;
 
     /** How long a partition is left alone after it was changed for its cost. */
-    static final long REST_NANOS = MINUTES.toNanos(30);
+    static final long REST_NANOS = 30 * 60_000_000_000L;
 
     private record MeasuredPartition(SlotRange slots, Costs.Cost cost) {}
 

@@ -9,6 +9,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.topology.LoadInfo;
+import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import java.util.List;
 import java.util.Set;
@@ -99,6 +100,24 @@ class LoadRulesTest {
         cluster.accept(begin(LoadMode.LOAD_MODE_MERGE).build());
         cluster.accept(AdminRequests.dropTable("t"));
         assertThat(cluster.topology().loads()).isEmpty();
+    }
+
+    @Test
+    void aMergeIntoSeveralPartitionsNeedsVersionSixAndKeepsTheTableSharded() {
+        var merge = begin(LoadMode.LOAD_MODE_MERGE);
+        merge.getBeginBuilder().setPartitions(2);
+        Topology old = cluster.topology().toBuilder().setClusterVersion(5).preview();
+        assertThat(TopologyState.decide(old, TopologyDriver.byAdmin(merge.build(), Set.of(id("n1"), id("n2")))))
+                .isInstanceOfSatisfying(
+                        Decision.Rejected.class,
+                        rejected -> assertThat(rejected.rejection().message()).contains("needs cluster version 6"));
+
+        cluster.accept(merge.build());
+        cluster.accept(step().setCommitSwitch(beginSwitch()).build());
+
+        assertThat(cluster.table("t").partitions()).isEqualTo(2);
+        assertThat(cluster.table("t").isSharded()).isTrue();
+        assertThat(cluster.topology().coordinatorOf("t")).isPresent();
     }
 
     @Test

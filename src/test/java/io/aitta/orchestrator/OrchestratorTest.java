@@ -74,7 +74,7 @@ class OrchestratorTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final int LONG = 20_000;
     private static final Reconciler.Actions IDLE =
-            new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), Long.MAX_VALUE);
+            new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), "", Long.MAX_VALUE);
 
     private final FakeMeta meta = new FakeMeta();
     private final FakeHealth health = new FakeHealth();
@@ -714,6 +714,7 @@ class OrchestratorTest {
                     Set.of(PartitionId.META),
                     4,
                     List.of(),
+                    "",
                     Long.MAX_VALUE);
         };
         agents.reports(metaReport());
@@ -739,7 +740,7 @@ class OrchestratorTest {
             int planned = topology.epoch().value() == 1
                     ? 0
                     : mayPlan.thenApply(go -> 3).join();
-            return new Reconciler.Actions(List.of(), List.of(), Set.of(), planned, List.of(), Long.MAX_VALUE);
+            return new Reconciler.Actions(List.of(), List.of(), Set.of(), planned, List.of(), "", Long.MAX_VALUE);
         };
         var orchestrator = bootstrapped();
         Consumer<OrchestratorReply.Status> awaitStatus = expected -> requester.awaitAssert(() -> {
@@ -748,22 +749,22 @@ class OrchestratorTest {
             return null;
         });
         try {
-            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of()));
+            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of(), ""));
             orchestrator.tell(new OrchestratorMessage.Change(
                     AdminRequests.setNodeWeight(new NodeId("n1"), 5),
                     new OrchestratorMessage.RequestInfo("weight", false, 60_000, requester.getRef())));
             requester.expectMessageClass(OrchestratorReply.Done.class);
-            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of()));
+            awaitStatus.accept(new OrchestratorReply.Status(1, OptionalInt.of(0), List.of(), ""));
         } finally {
             mayPlan.complete(null);
         }
-        awaitStatus.accept(new OrchestratorReply.Status(2, OptionalInt.of(3), List.of()));
+        awaitStatus.accept(new OrchestratorReply.Status(2, OptionalInt.of(3), List.of(), ""));
     }
 
     @Test
     void aNodeThatDidNotReportInTimeGetsALongerTimeout() {
-        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) ->
-                new Reconciler.Actions(List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), Long.MAX_VALUE);
+        reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> new Reconciler.Actions(
+                List.of(), List.of(), Set.of(PartitionId.META), 0, List.of(), "", Long.MAX_VALUE);
         var held = agents.hold(new NodeId("n1"));
         bootstrapped();
         registrar.awaitAssert(() -> assertThat(agents.asked).hasSize(1));
@@ -782,7 +783,7 @@ class OrchestratorTest {
         var watch = new AtomicReference<>(Set.of(PartitionId.META));
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
             decisions.incrementAndGet();
-            return new Reconciler.Actions(List.of(), List.of(), watch.get(), 0, List.of(), Long.MAX_VALUE);
+            return new Reconciler.Actions(List.of(), List.of(), watch.get(), 0, List.of(), "", Long.MAX_VALUE);
         };
         var held = agents.hold(new NodeId("n1"));
         var orchestrator = bootstrapped();
@@ -817,6 +818,7 @@ class OrchestratorTest {
                 Set.of(PartitionId.META),
                 0,
                 List.of(),
+                "",
                 Long.MAX_VALUE);
         agents.reports(metaReport());
         var orchestrator = start();
@@ -848,7 +850,7 @@ class OrchestratorTest {
             } else if (topology.epoch().value() == 2) {
                 writes.add(new TopologyCommand.ByAdmin(create, nodes));
             }
-            return new Reconciler.Actions(writes, List.of(), Set.of(), 0, List.of(), now + 10_000_000);
+            return new Reconciler.Actions(writes, List.of(), Set.of(), 0, List.of(), "", now + 10_000_000);
         };
         var orchestrator = start();
         meta.nextWrites(Fate.APPLIED, Fate.APPLIED, Fate.HELD);
@@ -877,6 +879,7 @@ class OrchestratorTest {
                     Set.of(),
                     0,
                     List.of(),
+                    "",
                     Long.MAX_VALUE);
         };
         bootstrapped();

@@ -21,6 +21,7 @@ import io.aitta.topology.rules.Topologies;
 import io.aitta.topology.rules.TopologyDriver;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -57,7 +58,8 @@ class SplitSealsTest {
     }
 
     private BeginSplits split() {
-        return new BeginSplits(planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, 0, "")), false);
+        return new BeginSplits(
+                planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, OptionalInt.empty(), "")), false);
     }
 
     /** The command that is sent to the partition, whose response is lost. */
@@ -71,7 +73,7 @@ class SplitSealsTest {
             return completedFuture(new WriteReply.Unknown("no response"));
         });
         new SplitSeals(new IndexSplitVeto(access))
-                .apply(new Actions(List.of(split()), List.of(), Set.of(), 0, List.of(), 0), topology);
+                .apply(new Actions(List.of(split()), List.of(), Set.of(), 0, List.of(), "", 0), topology);
         return sent.stream().map(ByteString::toStringUtf8).toList();
     }
 }

@@ -5,6 +5,7 @@ import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.Partition;
@@ -98,6 +99,10 @@ final class TableCluster implements AutoCloseable {
         return new SlotMap(client.admin().describeTable(request).getPartitionsList().stream()
                 .collect(Collectors.toMap(
                         Partition::getPartition, owner -> new SlotRange(owner.getFirstSlot(), owner.getLastSlot()))));
+    }
+
+    AdminGrpc.AdminBlockingStub admin() {
+        return client.admin();
     }
 
     CpuQuota limitCpu(int node, int percent) throws IOException {

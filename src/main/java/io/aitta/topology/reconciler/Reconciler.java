@@ -36,7 +36,7 @@ import java.util.function.Function;
  * {@link MoveSteps}, completes them, begins the splits that the {@link SplitPolicy} wants, and transfers primary roles
  * to the preferred replicas. Deterministic: its inputs
  * are the time, the state of the nodes and reports on groups; its outputs are commands for the topology and for
- * primaries. Besides the topology, it only remembers how long nodes have been unreachable and what it has tried, so
+ * primaries. Besides the topology, it only remembers how long nodes have been unreachable, recent costs, and what it has tried, so
  * another instance can take over at any time.
  *
  * <p>Two instances can safely run at the same time. A write is rejected if the other instance has changed the topology.
@@ -53,7 +53,7 @@ public final class Reconciler {
      * @param targetTimeoutNanos how long the target node of a move must be unreachable before the move is cancelled
      * @param slowDownAfterNanos time after which writes are throttled if a learner with a complete snapshot has not
      *     caught up
-     * @param balanceAutomatically whether new nodes, changed weights and splits start a rebalance
+     * @param balanceAutomatically whether uneven costs, new nodes, changed weights and splits start a rebalance
      */
     public record Settings(
             int maxMoves,
@@ -73,6 +73,7 @@ public final class Reconciler {
      * @param watch partitions whose reports are needed for the next call
      * @param planned number of moves that have not started
      * @param shortages the moves that are not planned for lack of disk space
+     * @param balance see {@link Planner.Plan#balance}
      * @param wakeAtNanos the latest time at which to call {@link Reconciler#decide} again; {@link Long#MAX_VALUE} if
      *     there is no deadline
      */
@@ -82,6 +83,7 @@ public final class Reconciler {
             Set<PartitionId> watch,
             int planned,
             List<SpaceShortage> shortages,
+            String balance,
             long wakeAtNanos) {}
 
     /** The maximum interval between reports of watched partitions. */
@@ -124,7 +126,7 @@ public final class Reconciler {
         this.settings = settings;
         this.backlog = new MoveBacklog(planner, settings);
         this.driver = new MoveDriver(settings);
-        this.policy = new SplitPolicy(settings.splits());
+        this.policy = new SplitPolicy(settings.splits(), settings.balanceAutomatically());
         this.transfers = new PrimaryTransfers(settings);
         this.repairAfterNanos = settings.repairAfterNanos();
     }
@@ -155,7 +157,7 @@ public final class Reconciler {
             long wallMillis) {
         returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, repairAfterNanos));
         var now = new ReconcileContext(topology, times, usage.disks(), usage.indexes(), reports, commands, nowNanos);
-        backlog.refresh(now);
+        backlog.refresh(now, usage);
         driver.decide(now);
         transfers.decide(now);
         audit.decide(now);
@@ -167,13 +169,14 @@ public final class Reconciler {
             writeAtNanos = nowNanos + EpochPacing.intervalNanos(topology);
         }
         Set<PartitionId> watch = watch(topology);
-        long wakeAt = Math.min(wakeAt(topology, !watch.isEmpty(), nowNanos), expiryAt(topology, nowNanos, wallMillis));
+        long wakeAt = Math.min(wakeAt(topology, usage, !watch.isEmpty(), nowNanos), expiryAt(topology, nowNanos, wallMillis));
         return new Actions(
                 writes,
                 commands.take(nowNanos),
                 watch,
                 backlog.size(),
                 backlog.shortages(),
+                backlog.balance(),
                 Math.min(wakeAt, mayWrite ? Long.MAX_VALUE : writeAtNanos));
     }
 
@@ -392,10 +395,16 @@ public final class Reconciler {
         return watch;
     }
 
-    private long wakeAt(Topology topology, boolean isWatching, long now) {
+    private long wakeAt(Topology topology, ClusterUsage usage, boolean isWatching, long now) {
         long at = Math.min(times.nextLossAt(repairAfterNanos), transfers.nextAt());
         if (policy.isWatching(topology)) {
             at = Math.min(at, now + settings.splits().intervalNanos());
+        }
+        // No event announces new costs, or that the nodes have measured for long enough to report any.
+        if (!usage.nodes().isEmpty()) {
+            at = Math.min(at, backlog.reviewAtNanos());
+        } else if (!usage.disks().availableBytes().isEmpty()) {
+            at = Math.min(at, now + CostHistory.REVIEW_NANOS);
         }
         if (isWatching) {
             at = Math.min(at, now + POLL_NANOS);

@@ -2,13 +2,18 @@ package io.aitta.topology.balancer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.multijvm.Timing;
 import io.aitta.topology.Topology;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Random;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,6 +47,33 @@ class PlannerTimingTest {
                 .isLessThan(LIMIT_MILLIS);
         assertThat(joined.planned()).as("nearly all at once").hasSizeBetween(1_100, 1_154);
         assertThat(cpuMillis("five nodes joined the learners' zone", joinedLearners()))
+                .isLessThan(LIMIT_MILLIS);
+    }
+
+    @Test
+    void tenThousandUnequalPartitionsOverAHundredNodesAreWeighedWithinASecond() {
+        var world = new PlanWorld();
+        IntStream.range(0, 95).forEach(node -> world.node("n" + node, "z" + node % 3, 1));
+        TABLES.forEach(name -> world.placed(name, 3, PARTITIONS));
+        IntStream.range(95, 100).forEach(node -> world.node("n" + node, "z" + node % 3, 1));
+        Topology topology = world.topology();
+        var random = new Random(1);
+        var partitions = new HashMap<PartitionId, Costs.Cost>();
+        for (var partition : topology.partitions()) {
+            double cores = 1.0 / (1 + random.nextInt(200));
+            partitions.put(partition.id(), new Costs.Cost(random.nextLong(32L << 30), cores, cores / 4));
+        }
+        var capacities = new HashMap<NodeId, Costs.Capacity>();
+        var lasted = new HashMap<Imbalance, Long>();
+        for (var node : topology.nodes()) {
+            capacities.put(node.id(), new Costs.Capacity(16L << 40, 8));
+            for (var kind : Imbalance.Kind.values()) {
+                lasted.put(new Imbalance(node.id(), kind), Long.MAX_VALUE);
+            }
+        }
+        var costs = new Costs(capacities, partitions, lasted, Set.of(), true);
+        var conditions = new Planner.Conditions(capacities.keySet(), Set.of(), DiskCapacity.UNLIMITED, costs);
+        assertThat(cpuMillis("five empty nodes, skewed load", topology, conditions))
                 .isLessThan(LIMIT_MILLIS);
     }
 
@@ -79,8 +111,10 @@ class PlannerTimingTest {
     }
 
     private static long cpuMillis(String what, PlanWorld world) {
-        Topology topology = world.topology();
-        Planner.Conditions conditions = world.conditions();
+        return cpuMillis(what, world.topology(), world.conditions());
+    }
+
+    private static long cpuMillis(String what, Topology topology, Planner.Conditions conditions) {
         int moves = 0;
         long[] times = new long[RUNS];
         long[] cpu = new long[RUNS];
@@ -94,8 +128,8 @@ class PlannerTimingTest {
         Arrays.sort(times);
         Arrays.sort(cpu);
         System.out.printf(
-                "10,000 x 3 over 50 nodes: %-36s %4d ms, %4d ms of CPU, %d moves%n",
-                what, times[RUNS / 2], cpu[RUNS / 2], moves);
+                "10,000 x 3 over %d nodes: %-36s %4d ms, %4d ms of CPU, %d moves%n",
+                topology.nodes().size(), what, times[RUNS / 2], cpu[RUNS / 2], moves);
         return cpu[RUNS / 2];
     }
 }

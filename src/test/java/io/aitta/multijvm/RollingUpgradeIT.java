@@ -152,8 +152,8 @@ class RollingUpgradeIT {
         zone.forEach(cluster::stop);
         load.awaitProgress();
 
-        var second = shell.runLine(
-                "--timeout 2m node maintenance --for 1m --zone z" + cluster.nodes().indexOf(other));
+        var second = shell.runLine("--timeout 2m node maintenance --for 1m --zone z"
+                + cluster.nodes().indexOf(other));
         assertThat(second.status()).as(second.err()).isEqualTo(1);
         assertThat(second.err()).contains("is in maintenance");
         Await.pollingSlowly(() -> "the absence counts as planned: " + shell.runLine("check"), LIMIT, () -> {

@@ -891,7 +891,7 @@ class OrchestratorTest {
         var seen = new AtomicLong();
         reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> {
             seen.set(repairAfterNanos);
-            return new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), Long.MAX_VALUE);
+            return new Reconciler.Actions(List.of(), List.of(), Set.of(), 0, List.of(), "", Long.MAX_VALUE);
         };
         bootstrapped();
         // The bootstrap itself causes a few decisions.

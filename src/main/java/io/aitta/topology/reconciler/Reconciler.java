@@ -169,7 +169,8 @@ public final class Reconciler {
             writeAtNanos = nowNanos + EpochPacing.intervalNanos(topology);
         }
         Set<PartitionId> watch = watch(topology);
-        long wakeAt = Math.min(wakeAt(topology, usage, !watch.isEmpty(), nowNanos), expiryAt(topology, nowNanos, wallMillis));
+        long wakeAt =
+                Math.min(wakeAt(topology, usage, !watch.isEmpty(), nowNanos), expiryAt(topology, nowNanos, wallMillis));
         return new Actions(
                 writes,
                 commands.take(nowNanos),

@@ -27,6 +27,8 @@ final class SimMember {
     /** Applied entries between two checkpoints. There are few, so that new replicas need a snapshot. */
     private static final int CHECKPOINT_EVERY = 8;
 
+    private static final int MAX_QUEUED_CHECKPOINTS = 16;
+
     final SimGroup group;
     final SimNode node;
 
@@ -183,6 +185,11 @@ final class SimMember {
     }
 
     private void checkpoint(Entry applied) {
+        // After a long absence, hundreds of checkpoints would queue up with an fsync each, and delay all messages. A real
+        // replica takes one checkpoint for all that it has applied.
+        if (store.applied().value() - applied.index().value() > MAX_QUEUED_CHECKPOINTS * CHECKPOINT_EVERY) {
+            return;
+        }
         var needed = core.neededAfter();
         needed.keySet().removeAll(node.suspected());
         var trimTo = needed.values().stream().reduce(world.trimsLogs ? applied.index() : LogIndex.ZERO, LogIndex::min);

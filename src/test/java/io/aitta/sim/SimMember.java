@@ -185,8 +185,8 @@ final class SimMember {
     }
 
     private void checkpoint(Entry applied) {
-        // After a long absence, hundreds of checkpoints would queue up with an fsync each, and delay all messages. A real
-        // replica takes one checkpoint for all that it has applied.
+        // After a long absence, hundreds of checkpoints would queue up with an fsync each, and delay all messages.
+        // A real replica takes one checkpoint for all that it has applied.
         if (store.applied().value() - applied.index().value() > MAX_QUEUED_CHECKPOINTS * CHECKPOINT_EVERY) {
             return;
         }

@@ -213,8 +213,7 @@ public final class UsageMeter {
 
     private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes, double scale) {
         // Finding the sizes of the buckets takes a lookup in the indexes of all RocksDB levels for each bucket, and
-        // only
-        // matters for splits.
+        // only matters for splits.
         boolean needsBuckets = bytes > NEGLIGIBLE_BYTES && isSharded(replica.id());
         long[] buckets = needsBuckets ? store.bucketBytes(replica.id()) : new long[0];
         var usage = PrimaryUsage.newBuilder()

@@ -36,9 +36,11 @@ public record Settings(
      * The build relocates application.conf to this path, so that it is not merged with that of an embedding
      * application.
      */
+    private static final String WIRING = "aitta/application.conf";
+
+    /** A setting of release 0.5.0, which a node still accepts. */
     private static final String SPREAD_SIZE = "aitta.split.spread-size";
 
-    private static final String WIRING = "aitta/application.conf";
     /** The configuration key that each option of {@code serve} sets. */
     private static final Map<String, String> FLAGS = Map.ofEntries(
             Map.entry("--node-id", "aitta.node.id"),

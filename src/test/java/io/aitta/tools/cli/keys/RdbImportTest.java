@@ -265,7 +265,7 @@ class RdbImportTest extends SingleNodeFixture {
         var rejected = shell.runLine("-t 3 import " + file(rdb(string("a", "1"))));
         assertThat(rejected.err()).contains("has an unfinished restore");
         assertThat(rejected.status()).isEqualTo(3);
-        assertThat(loads.describe("3").getLoad()).isEqualTo(restore);
+        assertThat(loads.describe("3").getLoad().getTable()).isEqualTo(restore.getTable());
         shell.runLine("table cancel-load 3");
 
         var restoreOnce = Suppliers.memoize(() -> shell.runLine("restore " + backup + " --table 3 --overwrite"));

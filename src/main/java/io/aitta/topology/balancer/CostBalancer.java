@@ -262,7 +262,7 @@ final class CostBalancer {
         Change best = bestSoFar;
         for (int to : targets) {
             double ofCpu = carried.cpu().certainGain(from, to, cores);
-            double ofBytes = carried.bytes().certainGain(from, to, candidate.cost.bytes());
+            double ofBytes = carried.bytes().certainGain(from, to, (double) candidate.cost.bytes());
             // The move must solve this problem. The other resource may not have waited long enough for a move.
             if ((isBusy(problem) ? ofCpu : ofBytes) > 0
                     && exceeds(ofCpu + ofBytes, best)

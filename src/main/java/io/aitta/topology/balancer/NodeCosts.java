@@ -117,7 +117,7 @@ final class NodeCosts {
     boolean isTie(ProjectedPartition projected, int from, int to) {
         Cost cost = of(projected.id());
         return !isLarge(projected)
-                && bytes.isHarmless(from, to, cost.bytes())
+                && bytes.isHarmless(from, to, (double) cost.bytes())
                 && cpu.isHarmless(from, to, coresOn(projected, cost, from));
     }
 
@@ -130,7 +130,7 @@ final class NodeCosts {
     /** By how much a further secondary of the partition on this node would worsen the balance. */
     double priceOf(ProjectedPartition projected, int node) {
         Cost cost = of(projected.id());
-        return bytes.growth(node, cost.bytes()) + cpu.growth(node, cost.secondaryCores());
+        return bytes.growth(node, (double) cost.bytes()) + cpu.growth(node, cost.secondaryCores());
     }
 
     /** Counts a planned move, and reserves the disk space for it. The new replica takes the role of the old one. */
@@ -142,11 +142,11 @@ final class NodeCosts {
                 .orElse(cost.secondaryCores());
         move.from().map(nodes::position).ifPresent(from -> {
             cpu.add(from, move.demotes() ? cost.secondaryCores() - cores : -cores);
-            bytes.add(from, move.demotes() ? 0 : -cost.bytes());
+            bytes.add(from, move.demotes() ? 0 : (double) -cost.bytes());
         });
         move.to().map(nodes::position).ifPresent(to -> {
             cpu.add(to, move.promotes() ? cores - cost.secondaryCores() : cores);
-            bytes.add(to, move.promotes() ? 0 : cost.bytes());
+            bytes.add(to, move.promotes() ? 0 : (double) cost.bytes());
         });
     }
 

@@ -20,6 +20,7 @@ import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.redis.pubsub.PubSub;
+import java.time.Duration;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 
@@ -111,6 +112,8 @@ public record DataPlane(
 
     private static RaftTransport startRaft(Environment environment) {
         var resources = environment.resources();
+        var system = environment.system();
+        var threads = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
         var raft = new RaftTransport(
                 environment.self(),
                 resources.replicas(),
@@ -120,7 +123,8 @@ public record DataPlane(
                 resources.roundTrips(),
                 resources.disks(),
                 environment.health()::nodes,
-                environment.network()::send);
+                environment.network()::send,
+                task -> system.scheduler().scheduleOnce(Duration.ofMillis(1), task, threads));
         raft.start(environment.health(), environment.network());
         environment.disk().onSpaceChecked(raft::report);
         return raft;

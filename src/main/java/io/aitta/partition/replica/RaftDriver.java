@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
+import io.aitta.raft.PeerMessage;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Ready;
 import io.aitta.raft.Status;
@@ -98,6 +99,11 @@ final class RaftDriver {
 
     /** @param after runs when the events are durable and all effects are done */
     LogAction carryOut(Ready ready, Runnable after) {
+        return carryOut(ready, false, after);
+    }
+
+    /** @param isByTimer whether Raft's timer has caused the step, so that no client waits for its empty appends */
+    private LogAction carryOut(Ready ready, boolean isByTimer, Runnable after) {
         for (var effect : ready.before()) {
             Invariant.check(
                     !(effect instanceof Effect.InstallSnapshot),
@@ -105,7 +111,7 @@ final class RaftDriver {
             effects.perform(effect);
         }
         publisher.publishNewPrimary();
-        send(ready.early());
+        send(ready.early(), isByTimer);
         if (ready.events().isEmpty()) {
             finish(ready);
             publish();
@@ -121,17 +127,23 @@ final class RaftDriver {
     }
 
     private void finish(Ready ready) {
-        send(ready.late());
+        send(ready.late(), false);
         for (var change : ready.roleChanges()) {
             roleLog.add(id, change);
         }
         ready.effects().forEach(effects::perform);
     }
 
-    private void send(List<Ready.Outgoing> messages) {
+    private void send(List<Ready.Outgoing> messages, boolean isByTimer) {
         publisher.revokeLease();
         for (var outgoing : messages) {
-            transport.post(id, outgoing.to(), outgoing.message());
+            if (isByTimer
+                    && outgoing.message() instanceof PeerMessage.Append append
+                    && append.entries().isEmpty()) {
+                transport.postNotice(id, outgoing.to(), append);
+            } else {
+                transport.post(id, outgoing.to(), outgoing.message());
+            }
         }
     }
 
@@ -178,7 +190,9 @@ final class RaftDriver {
                 && (isFenced.getAsBoolean()
                         || !local.electionTicket.tryStart(
                                 raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE))));
-        return mustWait ? LogAction.DONE : decide(new Input.WakeUp(due));
+        return mustWait
+                ? LogAction.DONE
+                : carryOut(raft.decide(new Input.WakeUp(due), local.nowNanos()), true, () -> {});
     }
 
     void checkLocks() {

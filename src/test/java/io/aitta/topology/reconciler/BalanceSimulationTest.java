@@ -119,6 +119,11 @@ class BalanceSimulationTest {
     }
 
     private static void isCalm(SkewedTables world) {
+        world.noise = 0;
+        world.settle();
+        world.cluster.newOrchestrator();
+        assertThat(world.run(STEPS_PER_HOUR)).as("changes in a steady state").isEmpty();
+
         // Noise or a burst may split a partition that is at a threshold, and its halves must then be placed.
         world.cores
                 .keySet()
@@ -126,10 +131,6 @@ class BalanceSimulationTest {
                         .setName(table)
                         .setManualSplits(true)
                         .build()));
-        world.noise = 0;
-        world.settle();
-        world.cluster.newOrchestrator();
-        assertThat(world.run(STEPS_PER_HOUR)).as("changes in a steady state").isEmpty();
 
         world.noise = 0.1;
         List<Change> changes = world.run(3 * STEPS_PER_HOUR);

@@ -17,6 +17,9 @@ import java.util.Objects;
 
 /** Puts the measurements of a {@link CrossPartitionMeter} into a node's reports, and combines those of several nodes. */
 public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology) {
+    /** Keeps a report within one message. */
+    private static final int MAX_PARTITIONS = 2_000;
+
     CrossPartitionReport report(CrossPartitionQuery query) {
         var report = CrossPartitionReport.newBuilder();
         for (TableInfo table : topology.tables()) {
@@ -47,7 +50,7 @@ public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology
             Map<SlotRange, Double> spans = meter.spans(table.partition(0));
             for (PartitionInfo partition : topology.partitionsOf(table.name())) {
                 long straddling = spans.isEmpty() ? 0 : straddling(partition.slots(), spans);
-                if (straddling > 0 && usage.getStraddlingRequestsCount() < UsageMeter.MAX_PRIMARIES) {
+                if (straddling > 0 && usage.getStraddlingRequestsCount() < MAX_PARTITIONS) {
                     usage.putStraddlingRequests(partition.id().encoded(), straddling);
                 }
             }

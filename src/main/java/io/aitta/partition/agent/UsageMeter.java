@@ -50,8 +50,9 @@ public final class UsageMeter {
     private static final Logger LOG = LoggerFactory.getLogger(UsageMeter.class);
 
     // A report must fit into one message, so it lists only this many of the largest replicas and primaries.
+    // With the longest names of tables, these take 0.9 and 0.6 MB.
     private static final int MAX_REPLICAS = 10_000;
-    static final int MAX_PRIMARIES = 2_000;
+    private static final int MAX_PRIMARIES = 4_000;
 
     private static final long NEGLIGIBLE_BYTES = 64 << 10;
 

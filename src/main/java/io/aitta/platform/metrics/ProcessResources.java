@@ -91,6 +91,11 @@ public final class ProcessResources {
                 : 0;
     }
 
+    /** The CPU time of the calling thread; a constant if the JVM does not measure it. */
+    public static long threadCpuNanos() {
+        return ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+    }
+
     public static Optional<CpuTime> cpuTime() {
         String stat = read(STAT);
         if (stat.isEmpty()) {

@@ -89,7 +89,7 @@ public final class ReplicaCost {
         }
     }
 
-    /** Adds the measured time of read commands, or of a coordinator's turn. */
+    /** Adds the measured time of read commands, of a scan's page, or of a coordinator's turn. */
     public void worked(long nanos) {
         ownNanos.add(nanos);
     }

@@ -31,6 +31,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.metrics.ProcessResources;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.record.v1.RunResponse;
@@ -151,8 +152,12 @@ public final class BulkReads implements BulkReader {
     }
 
     private static Optional<BulkReply> attempt(LocalReplica replica, Supplier<Optional<BulkReply>> read) {
+        // Not the elapsed time, which would count waiting for the disk as load.
+        long beginNanos = ProcessResources.threadCpuNanos();
         try {
-            return read.get();
+            Optional<BulkReply> reply = read.get();
+            replica.cost().worked(ProcessResources.threadCpuNanos() - beginNanos);
+            return reply;
         } catch (RuntimeException failure) {
             LOG.warn("A read of {} failed", replica.id(), failure);
             return replica.reads().leavesReadsToPeers()

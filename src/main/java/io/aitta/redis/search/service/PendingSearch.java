@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
 /** A command on an index, from its arrival at the primary to its one response. Thread-safe. */
@@ -32,6 +33,8 @@ final class PendingSearch {
     final Query.Search query;
     final Arguments call;
     final long deadlineNanos;
+    /** Takes the CPU time of the query in nanoseconds, which counts as the load of its partition. */
+    final LongConsumer cost;
 
     private final CompletableFuture<Optional<BulkReply>> response = new CompletableFuture<>();
     private volatile String delay = "the node is busy with other searches or indexes";
@@ -41,7 +44,13 @@ final class PendingSearch {
     /** Only the indexer uses this field. */
     private int waitedSteps;
 
-    PendingSearch(Query.Search query, long nowNanos, long deadlineNanos, Consumer<Optional<BulkReply>> then) {
+    PendingSearch(
+            Query.Search query,
+            long nowNanos,
+            long deadlineNanos,
+            LongConsumer cost,
+            Consumer<Optional<BulkReply>> then) {
+        this.cost = cost;
         this.query = query;
         this.halfTimeNanos = nowNanos + (deadlineNanos - nowNanos) / 2;
         this.call = new Arguments(query.arguments().get(0).toStringUtf8(), query.arguments());

@@ -7,6 +7,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
+import io.aitta.platform.metrics.ProcessResources;
 import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
@@ -112,6 +113,7 @@ final class QueryRunner {
 
     private void run(
             PendingSearch search, PartitionId partition, Work work, BooleanSupplier isIntact, Runnable onSuspicion) {
+        long beginNanos = ProcessResources.threadCpuNanos();
         try (var memory =
                 node.queryMemory().claim(() -> search.isDone() || clock.getAsLong() - search.deadlineNanos >= 0)) {
             if (!search.isDone()) {
@@ -137,6 +139,7 @@ final class QueryRunner {
             onSuspicion.run();
             search.reject(ErrorReason.INTERNAL, "the search failed: " + failure);
         }
+        search.cost.accept(ProcessResources.threadCpuNanos() - beginNanos);
     }
 
     private RedisReply reply(PendingSearch search, Input input, QueryBudget budget) throws IOException {

@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
 /**
@@ -45,14 +46,16 @@ final class SearchBatch {
             long maxHeapBytes,
             long nowNanos,
             long deadlineNanos,
+            LongConsumer cost,
             Consumer<Optional<BulkReply>> then) {
         if (!query.isTransaction()) {
-            return List.of(new PendingSearch(query, nowNanos, deadlineNanos, then));
+            return List.of(new PendingSearch(query, nowNanos, deadlineNanos, cost, then));
         }
         var parts = query.parts();
         var batch = new SearchBatch(parts.size(), query.maxReplyBytes(), maxHeapBytes);
         var searches = IntStream.range(0, parts.size())
-                .mapToObj(i -> new PendingSearch(parts.get(i), nowNanos, deadlineNanos, part -> batch.add(i, part)))
+                .mapToObj(
+                        i -> new PendingSearch(parts.get(i), nowNanos, deadlineNanos, cost, part -> batch.add(i, part)))
                 .toList();
         batch.response.thenAccept(whole -> {
             then.accept(whole);

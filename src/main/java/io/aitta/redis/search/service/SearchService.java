@@ -122,7 +122,12 @@ public final class SearchService implements BulkReader, AutoCloseable {
         }
         var request = (Query.Search) query;
         var searches = SearchBatch.of(
-                request, resources.queryBytes(request.maxReplyBytes()), replica.nowNanos(), deadlineNanos, then);
+                request,
+                resources.queryBytes(request.maxReplyBytes()),
+                replica.nowNanos(),
+                deadlineNanos,
+                replica.cost()::worked,
+                then);
         if (applied.getIndexesRevision() == 0) {
             searches.forEach(PendingSearch::failAsUnknown);
         } else if (!SlotRanges.of(applied).equals(SlotRange.ALL)) {

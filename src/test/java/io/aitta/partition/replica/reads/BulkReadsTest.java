@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
@@ -109,6 +110,16 @@ class BulkReadsTest {
         assertThat(rest.index()).isEqualTo(3);
         assertThat(rest.rows().next()).isNull();
         assertThat(rest.snapshot()).isEmpty();
+    }
+
+    @Test
+    void aScanCountsAsTheLoadOfItsReplica() {
+        set("a", "1");
+        replica.cost().sample(0, 1_000_000_000, SlotRange.ALL, 0.5);
+        page(query(KeySpan.ALL, null, 10, "", false));
+        replica.cost().sample(1_000_000_000, 1_000_000_000, SlotRange.ALL, 0.5);
+
+        assertThat(replica.cost().nominalCores()).isPositive();
     }
 
     @Test

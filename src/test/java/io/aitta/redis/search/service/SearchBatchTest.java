@@ -22,6 +22,7 @@ class SearchBatchTest {
             500,
             0,
             TimeUnit.HOURS.toNanos(1),
+            nanos -> {},
             responses::add);
 
     @Test

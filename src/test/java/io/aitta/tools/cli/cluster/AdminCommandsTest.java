@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.AddReplicaRequest;
+import io.aitta.proto.v1.BeginMaintenanceRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribeNodeRequest;
@@ -45,7 +47,9 @@ import io.aitta.proto.v1.TransferPrimaryResponse;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.tools.cli.Shell;
 import io.grpc.Status;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -225,6 +229,18 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(missing.out()).isEmpty();
         proxy.rejectNext(Status.Code.FAILED_PRECONDITION, "STALE_EPOCH", "the topology is at epoch 12, not 9");
         shell.runLine(line).fails(3, ": the topology is at epoch 12, not 9 (STALE_EPOCH)\n");
+    }
+
+    /** The node waits up to two seconds for the report of a node that hangs, before it rejects the request. */
+    @Test
+    void aSlowRejectionOfMaintenanceExitsWith1() {
+        proxy.stub(BeginMaintenanceRequest.class, request -> {
+            Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(3));
+            throw GrpcProxy.error(
+                    Status.Code.FAILED_PRECONDITION, "QUORUM_AT_RISK", "n3 lags", Duration.ZERO, Map.of());
+        });
+        shell.run("node", "maintenance", "n2", "--for", "10m")
+                .fails(1, "n2 may not stop now: n3 lags (QUORUM_AT_RISK)\n");
     }
 
     // ---- waiting ------------------------------------------------------------------------------------------------

@@ -217,9 +217,12 @@ record ReplicaService(
         var costs = CostHistory.costsOf(topology, usage);
         var plan = Planner.plan(
                 due(topology, table), new Planner.Conditions(live.health().up(), lost, usage.disks(), costs));
+        String paused = topology.moves().balancingPaused()
+                ? "; but balancing is paused, so nothing is balanced before 'aitta rebalance resume'"
+                : "";
         var message = RebalanceResponse.newBuilder()
                 .setEpoch(topology.epoch().value())
-                .setBalance(plan.balance());
+                .setBalance(plan.balance() + paused);
         plan.moves().stream()
                 .filter(move -> wanted.test(move.partition()))
                 .forEach(move -> message.addMoves(change(move.partition(), move.reason())

@@ -79,6 +79,15 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
+    void aRebalanceSaysThatBalancingIsPaused() {
+        shell.run("rebalance", "pause");
+        String paused = shell.run("rebalance", "--dry-run").out();
+        shell.run("rebalance", "resume");
+        assertThat(paused).contains("balancing is paused", "aitta rebalance resume");
+        assertThat(shell.run("rebalance", "--dry-run").out()).doesNotContain("paused");
+    }
+
+    @Test
     void theNodeListFitsTheTerminalInEveryNodeState() {
         proxy.stub(
                 ListNodesRequest.class,

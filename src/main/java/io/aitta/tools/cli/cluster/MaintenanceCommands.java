@@ -118,7 +118,9 @@ final class MaintenanceCommands {
                 description = "How long the maintenance lasts: 1s to 24h.")
         private Duration duration = Duration.ZERO;
 
-        @Option(names = "--until-restart", description = "End the maintenance of a node when the node has restarted.")
+        @Option(
+                names = "--until-restart",
+                description = "End the maintenance of a node when the node has restarted, unless it is down already.")
         private boolean untilRestart;
 
         @Option(names = "--allow-downtime", description = ALLOW_DOWNTIME)

@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
             "Of 24 tables, only those whose primaries begin on the first node get requests. Balancing is paused for "
                     + "the first measurement. It needs root, cgroup v1 and an idle machine.%n"
         },
-        footer = "%nExit code: 0 on success, 1 if a request failed, 2 for a wrong option.")
+        footer = "%nExit code: 0 on success, 1 if a request failed or nothing was balanced, 2 for a wrong option.")
 final class BalancingTrial implements Callable<Integer> {
     private static final int NODES = 6;
     private static final int TABLES = 24;
@@ -63,9 +63,12 @@ final class BalancingTrial implements Callable<Integer> {
         Numbers.checkWithin("--cpu-quota", quota, CpuQuota.MIN_PERCENT, 10_000);
         CpuQuota.parent();
         Report.header(table, List.of("", "requests a second", "failed requests", "nodes of the busy primaries"));
-        String javaOptions = ScalingCompare.JAVA_OPTIONS + " -Daitta.orchestrator.load-window=20s";
+        Servers servers = options.servers(NODES, "balancing");
+        servers.setNodesWarmUp(false);
+        servers.addSetting("aitta.orchestrator.load-window=20s");
         double gain;
-        try (var cluster = new TableCluster(options.servers(NODES, "balancing"), options.launcher, javaOptions);
+        boolean isUnchanged;
+        try (var cluster = new TableCluster(servers, options.launcher, ScalingCompare.JAVA_OPTIONS);
                 var quotas = Closer.create()) {
             pause(cluster, true);
             List<AittaTable> busy =
@@ -81,9 +84,15 @@ final class BalancingTrial implements Callable<Integer> {
             measure("during balancing", cluster, busy, balanceFor);
             gain = measure("after", cluster, busy, options.duration) / before;
             cluster.servers.requireAlive();
+            isUnchanged = busy.stream()
+                    .allMatch(one -> preferredPrimaryOf(cluster, one).equals("n0"));
             System.err.println(cluster.admin()
                     .listMigrations(ListMigrationsRequest.getDefaultInstance())
                     .getBalance());
+        }
+        if (isUnchanged) {
+            System.err.println("The balancer has moved no busy primary, so the measurements say nothing about it.");
+            return 1;
         }
         String conditions = Report.format(
                 "Balancing gave %.2f times the throughput. Each node had %d %% of a core, and %d %% of the requests were writes.",

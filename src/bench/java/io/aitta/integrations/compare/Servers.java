@@ -52,6 +52,8 @@ final class Servers implements AutoCloseable {
     private final Path log;
 
     /** Off by default, because a warm-up in the background would count as the CPU time of the measured requests. */
+    private final List<String> settings = new ArrayList<>();
+
     private boolean nodesWarmUp;
 
     private List<String> commandPrefix = List.of();
@@ -202,9 +204,15 @@ final class Servers implements AutoCloseable {
         if (!nodesWarmUp) {
             builder.command().add("-Daitta.node.warm-up=0s");
         }
+        settings.forEach(setting -> builder.command().add("-D" + setting));
         builder.environment().put("JAVA_HOME", jdk.toString());
         builder.environment().put("AITTA_JAVA_OPTS", javaOptions);
         return builder;
+    }
+
+    /** Gives a setting, as {@code key=value}, to the nodes of Aitta that start from now on. */
+    void addSetting(String setting) {
+        settings.add(setting);
     }
 
     /** Applies to the nodes of Aitta that start from now on. */

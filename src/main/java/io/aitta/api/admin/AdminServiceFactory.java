@@ -118,6 +118,6 @@ public record AdminServiceFactory(
                         there -> there.submit(heartbeat, System.nanoTime() + LoadService.HEARTBEAT_TIMEOUT_NANOS)),
                 System::nanoTime,
                 LoadService.HEARTBEAT_INTERVAL_NANOS);
-        return call -> new LoadService(commands, view, live, partitions, limits, pacer, heartbeats, call);
+        return call -> new LoadService(commands, view, live, partitions, limits, splits, pacer, heartbeats, call);
     }
 }

@@ -37,6 +37,7 @@ import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
+import io.aitta.topology.reconciler.SplitPolicy;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -49,6 +50,7 @@ record LoadService(
         LiveStateCollector live,
         PartitionAccess partitions,
         LimitSettings limits,
+        SplitPolicy.Settings splits,
         LoadPacer pacer,
         LoadHeartbeats heartbeats,
         Call call)
@@ -69,10 +71,11 @@ record LoadService(
                             .forEach((node, bytes) ->
                                     command.putAvailableBytes(node.value(), bytes - stillToLoad(node, disks)));
                     if (request.getMode() == LoadMode.LOAD_MODE_MERGE) {
-                        command.getBeginBuilder()
-                                .setEstimatedBytes(view.current().partitionsOf(request.getTable()).stream()
-                                        .mapToLong(partition -> disks.bytesOf(partition.id()))
-                                        .sum());
+                        long bytes = view.current().partitionsOf(request.getTable()).stream()
+                                .mapToLong(partition -> disks.bytesOf(partition.id()))
+                                .sum();
+                        requireLastingMerge(request, bytes);
+                        command.getBeginBuilder().setEstimatedBytes(bytes);
                     }
                     return commands.send(command.build(), call);
                 })
@@ -87,6 +90,17 @@ record LoadService(
                             .orElseThrow(() -> ApiException.of(
                                     ErrorReason.LOAD_CONFLICT,
                                     "another command has ended the load of table '" + request.getTable() + "'"));
+                });
+    }
+
+    /** A merge that has begun may always be resumed. */
+    private void requireLastingMerge(BeginLoadRequest request, long bytes) {
+        Topology now = view.current();
+        now.table(request.getTable())
+                .filter(table -> now.load(table.name()).isEmpty())
+                .flatMap(table -> SplitPolicy.mergeObjection(splits, table, bytes, request.getPartitions()))
+                .ifPresent(objection -> {
+                    throw ApiException.inField(ErrorReason.BAD_PARTITIONS, "partitions", objection);
                 });
     }
 

@@ -46,6 +46,9 @@ public final class SplitPolicy {
     /** The secondaries of a table that costs them less than this many cores have too few writes to gain from a merge. */
     private static final double MIN_MERGE_CORES = 0.1;
 
+    /** After a merge, the load of a partition should be at most this fraction of a node, so that moves can balance it. */
+    private static final int PARTS_OF_NODE = 4;
+
     /** Of a table's size in the store. Measured on two cores with small values, so most merges are faster. */
     private static final long MERGE_BYTES_PER_SECOND = 10_000_000;
 
@@ -177,13 +180,14 @@ public final class SplitPolicy {
 
     /**
      * Advice for operators about a table whose writes would be much cheaper with fewer partitions; empty if a merge would
-     * not pay, or if the load of a partition is unknown. The advised number leaves one partition for each node, and each
-     * partition at half of the size and the load at which it would split again.
+     * not pay, or if the load of a partition is unknown. The advised number leaves each partition at half of the size and the
+     * load at which it would split again, and lets the balancer spread the table's load over the nodes.
      */
     public static Optional<String> mergeAdvice(
             Settings settings, Topology topology, TableInfo table, ClusterUsage usage) {
         long bytes = 0;
         double busy = 0;
+        double primaryCores = 0;
         double secondaryCores = 0;
         for (PartitionInfo partition : topology.partitionsOf(table.name())) {
             var measured = usage.of(partition).filter(one -> one.load().isPresent());
@@ -192,14 +196,20 @@ public final class SplitPolicy {
             }
             bytes += measured.get().bytes();
             busy += measured.get().busy();
+            primaryCores += measured.get().load().orElseThrow().primaryCores();
             secondaryCores += measured.get().load().orElseThrow().secondaryCores();
         }
         long nodes = topology.nodes().stream()
                 .filter(NodeInfo::takesReplicas)
                 .filter(node -> table.isVoterZone(node.zone()))
                 .count();
+        double smallestCores = usage.nodes().values().stream()
+                .mapToDouble(NodeUsage::cores)
+                .min()
+                .orElse(1);
+        double toSpread = Math.min((double) nodes, PARTS_OF_NODE * Math.max(1, primaryCores / smallestCores));
         double needed =
-                Math.max((double) nodes, 2 * Math.max((double) bytes / settings.maxBytes(), busy / settings.maxBusy()));
+                Math.max(toSpread, 2 * Math.max((double) bytes / settings.maxBytes(), busy / settings.maxBusy()));
         int enough = IntMath.ceilingPowerOfTwo((int) Math.max(1, Math.min(KeyHash.BUCKETS, Math.ceil(needed))));
         if (table.awaitsSplits()
                 || secondaryCores < MIN_MERGE_CORES
@@ -210,6 +220,23 @@ public final class SplitPolicy {
         return Optional.of("has " + table.partitions() + " partitions, and its writes would take less CPU time with "
                 + enough + ". A merge would pause its writes for roughly " + minutes + " min: aitta table merge "
                 + table.name() + " --partitions " + enough);
+    }
+
+    /**
+     * Why a merge would pause a table in vain, because its partitions would split again for their size; empty if they would
+     * not. A table that is merged into one partition splits only on command.
+     */
+    public static Optional<String> mergeObjection(Settings settings, TableInfo table, long bytes, int partitions) {
+        if (partitions <= 1
+                || !settings.automatic()
+                || !table.isSharded()
+                || bytes / partitions <= settings.maxBytes()) {
+            return Optional.empty();
+        }
+        return Optional.of("table '" + table.name() + "' has " + (bytes >> 20) + " MiB, so " + partitions
+                + " partitions would exceed aitta.split.max-size and split again at once. Keep at least "
+                + (bytes / settings.maxBytes() + 1) + " partitions, or first run 'aitta table alter " + table.name()
+                + " --manual-splits'");
     }
 
     /**

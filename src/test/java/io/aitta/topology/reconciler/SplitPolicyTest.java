@@ -256,6 +256,30 @@ class SplitPolicyTest {
         assertThat(mergeAdvice(10 * GIB, 0.02)).as("too large").isEmpty();
     }
 
+    @Test
+    void aMergeIsAdvisedOnManyNodesToo() {
+        cluster.create("t", 0);
+        request(64);
+        cluster.settle();
+        cluster.growTo(70);
+
+        assertThat(mergeAdvice(MIB, 0.01).orElseThrow()).contains("aitta table merge t --partitions 8");
+    }
+
+    @Test
+    void aMergeThatTheNextSplitWouldUndoIsRejected() {
+        cluster.create("t", 0);
+        var table = cluster.topology.table("t").orElseThrow();
+
+        assertThat(SplitPolicy.mergeObjection(SplitSettings.DEFAULT, table, 100 * GIB, 3)
+                        .orElseThrow())
+                .contains("at least 4 partitions", "--manual-splits");
+        assertThat(SplitPolicy.mergeObjection(SplitSettings.DEFAULT, table, 100 * GIB, 4))
+                .isEmpty();
+        assertThat(SplitPolicy.mergeObjection(SplitSettings.DEFAULT, table, 100 * GIB, 1))
+                .isEmpty();
+    }
+
     private Optional<String> mergeAdvice(long bytesEach, double secondaryCoresEach) {
         var usages = partitions().stream()
                 .map(one -> new PartitionUsage(one.id(), one.slots(), bytesEach, 0, 0, Optional.empty())

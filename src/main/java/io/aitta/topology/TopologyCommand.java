@@ -143,6 +143,12 @@ public sealed interface TopologyCommand {
     record ReportBalanced(Epoch expected, List<String> tables) implements TopologyCommand {}
 
     /**
+     * A node without replicas has returned, so all tables are due for balancing. Unlike an administrator's rebalance, this
+     * keeps what was placed by hand.
+     */
+    record ReportReturned() implements TopologyCommand {}
+
+    /**
      * Reports that the forced recovery of these partitions is complete: their Raft groups now consist of the surviving
      * replicas. Partitions that were not in recovery are ignored.
      */

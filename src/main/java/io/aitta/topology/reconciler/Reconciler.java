@@ -4,7 +4,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Maintenance;
-import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.raft.Term;
 import io.aitta.topology.EpochPacing;
@@ -202,7 +201,7 @@ public final class Reconciler {
         writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
         writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
         writes.addAll(manualSplitsForIndexes(topology, up, usage.indexes()));
-        writes.addAll(forBalance(topology, up, splits));
+        writes.addAll(forBalance(topology, splits));
         writes.addAll(removals(topology, up));
         if (firstExpiryMillis(topology) <= wallMillis) {
             writes.add(new TopologyCommand.ExpireMaintenance(wallMillis));
@@ -313,7 +312,7 @@ public final class Reconciler {
         return Term.firstOfRecoveryEpoch(Math.max(0, recoveries - 1));
     }
 
-    private List<TopologyCommand> forBalance(Topology topology, Set<NodeId> up, List<PlannedSplit> splits) {
+    private List<TopologyCommand> forBalance(Topology topology, List<PlannedSplit> splits) {
         var writes =
                 new ArrayList<>(commandFor(backlog.takePreferences(topology), TopologyCommand.PreferPrimaries::new));
         var balanced = new HashSet<>(backlog.balanced(topology));
@@ -322,7 +321,7 @@ public final class Reconciler {
             // These nodes were lost, so their replicas were rebuilt elsewhere, and new tables were placed without them.
             // Rebalance to give them their share again.
             if (!returnedNodes.isEmpty()) {
-                writes.add(new ByAdmin(RebalanceRequest.getDefaultInstance(), up));
+                writes.add(new TopologyCommand.ReportReturned());
                 balanced.clear();
             }
         } else {

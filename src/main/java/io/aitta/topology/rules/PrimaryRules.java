@@ -77,9 +77,13 @@ final class PrimaryRules {
                 "node " + node + " is not in the zones of the primaries of table '" + transfer.getTable()
                         + "'; choose a voter there, such as " + preferred + ", or change the zones with 'aitta region"
                         + " place'");
+        if (partition.isPlacedByHand()) {
+            return next;
+        }
+        next.update(partition.id(), placed -> placed.withPlacedByHand(true));
         return partition.preferredPrimary().equals(node)
-                ? next
-                : next.update(partition.id(), placed -> placed.withPlacedByHand(true));
+                ? next.describe("%s is placed by hand", Descriptions.of(partition.id()))
+                : next;
     }
 
     /**

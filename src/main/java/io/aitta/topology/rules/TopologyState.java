@@ -46,6 +46,9 @@ public final class TopologyState {
         rule(TopologyCommand.ReportPromoted.class, MoveRules::promoted);
         rule(TopologyCommand.EndMoves.class, MoveRules::end);
         rule(TopologyCommand.ReportBalanced.class, TableRules::balanced);
+        rule(
+                TopologyCommand.ReportReturned.class,
+                (topology, report) -> TableRules.setBalanceDue(topology.toBuilder(), topology.tables(), true));
         rule(TopologyCommand.ReportPrimaries.class, PrimaryRules::report);
         rule(TopologyCommand.PreferPrimaries.class, PrimaryRules::prefer);
         rule(TopologyCommand.ReportRecovered.class, PrimaryRules::recovered);

@@ -46,7 +46,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -622,8 +621,7 @@ class ReconcilerTest {
         now += 600 * S;
         decide();
         revive("n3");
-        assertThat(decide().writes())
-                .containsExactly(new ByAdmin(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()), up));
+        assertThat(decide().writes()).containsExactly(new TopologyCommand.ReportReturned());
     }
 
     @Test
@@ -632,8 +630,7 @@ class ReconcilerTest {
         decide();
         now += S;
         revive("n5");
-        assertThat(decide().writes())
-                .containsExactly(new ByAdmin(AdminRequests.rebalance(Optional.empty(), OptionalLong.empty()), up));
+        assertThat(decide().writes()).containsExactly(new TopologyCommand.ReportReturned());
     }
 
     @Test

@@ -78,6 +78,15 @@ class MoveRulesTest {
         assertThat(cluster.partition("default", 0).isPlacedByHand()).isFalse();
         cluster.accept(AdminRequests.preferPrimary("default", 0, id("n4")));
         assertThat(cluster.partition("default", 0).isPlacedByHand()).isTrue();
+        cluster.accept(new TopologyCommand.ReportBalanced(cluster.topology().epoch(), List.of("default")));
+        cluster.accept(new TopologyCommand.ReportReturned());
+        assertThat(cluster.partition("default", 0).isPlacedByHand()).isTrue();
+    }
+
+    @Test
+    void aTransferToThePreferredPrimaryKeepsTheBalancerAwayToo() {
+        cluster.accept(AdminRequests.preferPrimary("default", 0, nodes(0).get(0)));
+        assertThat(cluster.partition("default", 0).isPlacedByHand()).isTrue();
     }
 
     @Test

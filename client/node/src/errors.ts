@@ -1,0 +1,43 @@
+/** The class of an error says whether the request may have had an effect. An aborted call throws its signal's reason. */
+export class AittaError extends Error {
+  override name = this.constructor.name;
+
+  /** @param reason the name of an ErrorReason in errors.proto; empty if the error did not come from a node */
+  constructor(message: string, readonly reason = '', readonly metadata: Record<string, string> = {}) {
+    super(message);
+  }
+}
+
+/** Nothing has happened, and a retry would be rejected too. */
+export class RejectedError extends AittaError {}
+
+/** The table does not exist. A missing key is not an error. */
+export class NotFoundError extends RejectedError {}
+
+/** The token is missing or unknown, or lacks a permission. */
+export class AccessDeniedError extends RejectedError {}
+
+/** A read, a watch or a lock has failed in spite of retries. It may succeed later. */
+export class UnavailableError extends AittaError {}
+
+/** A write may or may not have happened. To find out, repeat the call with this error's `requestId`. */
+export class OutcomeUnknownError extends AittaError {
+  requestId = '';
+}
+
+/** Some keys of a batch have failed. `results` has each key's result or error, in the order of the request. */
+export class BatchError extends AittaError {
+  results: unknown[] = [];
+}
+
+/** A Redis command has replied with an error. */
+export class RedisError extends AittaError {}
+
+/** The lock was not granted within the time to wait. */
+export class LockTimeoutError extends AittaError {}
+
+/** The reason of a lease's signal: the lock is lost or released. */
+export class LockLostError extends AittaError {}
+
+/** The client was closed. A write that was in flight may have happened. */
+export class ClosedError extends AittaError {}

@@ -1,0 +1,8 @@
+export { connect } from './client.js';
+export type { Client, TableOptions } from './client.js';
+export type { ConnectOptions } from './connection.js';
+export * from './errors.js';
+export type { Election, Lease, LockOptions } from './lock.js';
+export type { Table } from './table.js';
+export type * from './types.js';
+export type { Watch, WatchEvent, WatchOptions } from './watch.js';

@@ -1,0 +1,187 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from './connection.js';
+import { AittaError, ClosedError, LockLostError, LockTimeoutError, UnavailableError } from './errors.js';
+import { bytes, millis, type Message } from './messages.js';
+import type { CallOptions, Compare, Data } from './types.js';
+
+/** The `signal` cancels only the waiting. */
+export interface LockOptions extends CallOptions {
+  /** For how long a crashed holder blocks the others. By default 10,000. The client renews the lease in the background. */
+  leaseMs?: number;
+  /** The time after which LockTimeoutError is thrown. Absent: wait for as long as it takes. */
+  waitMs?: number;
+  /** What `Election.leader` reports. */
+  holder?: string;
+}
+
+/** A lock that is held, by the five steps in lock.proto. It keeps the process alive until it is released. */
+export class Lease {
+  readonly #connection: Connection;
+  readonly #names: Message;
+  readonly #fifth: number;
+  readonly #lost = new AbortController();
+  #countsFrom = performance.now();
+  #token = 0n;
+  #ifHeld!: Compare;
+  #released?: Promise<void>;
+
+  /** @internal */
+  static async acquire(connection: Connection, table: string, name: Data, options: LockOptions): Promise<Lease> {
+    const { leaseMs = 10_000, waitMs, holder, signal } = options;
+    const deadline = performance.now() + (waitMs ?? Infinity);
+    for (;;) {
+      const claim = { id: randomUUID(), leaseMillis: millis(leaseMs), holder };
+      const lease = new Lease(connection, { table, key: Buffer.from(bytes(name)), claim });
+      let isAcquired = false;
+      try {
+        isAcquired = await lease.#acquire(deadline, signal);
+        if (isAcquired) return lease;
+      } finally {
+        // After a failure or a cancellation too, because the grant may have been on its way.
+        if (!isAcquired) await lease.#sendRelease();
+      }
+    }
+  }
+
+  private constructor(connection: Connection, names: Message) {
+    this.#connection = connection;
+    this.#names = names;
+    this.#fifth = names.claim.leaseMillis / 5;
+    connection.leases.add(this);
+  }
+
+  /** The fencing token, which is higher than that of every earlier holder. */
+  get token(): bigint {
+    return this.#token;
+  }
+
+  /** A compare for `Table.transaction`, which holds while this lease has the lock. */
+  get ifHeld(): Compare {
+    return this.#ifHeld;
+  }
+
+  /** Aborted with a LockLostError when the lock is lost or released, before anybody else can acquire the lock. */
+  get signal(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Whether the lock may still be used. Unlike `signal`, this is also right just after the event loop was blocked. */
+  get held(): boolean {
+    if (performance.now() >= this.#usableUntil()) this.#lose('it was not renewed in time');
+    return !this.signal.aborted;
+  }
+
+  /** Releases the lock. If no node can be reached, the lease expires by itself. */
+  release(): Promise<void> {
+    this.#lose('it was released');
+    return (this.#released ??= this.#sendRelease());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  #usableUntil() {
+    return this.#countsFrom + 4 * this.#fifth;
+  }
+
+  #lose(why: string) {
+    this.#lost.abort(new LockLostError(`the lock '${this.#names.key}' is no longer held: ${why}`));
+  }
+
+  /** Returns false if the lock was granted, but lost before it could be used. */
+  async #acquire(deadline: number, signal?: AbortSignal): Promise<boolean> {
+    const endless = deadline === Infinity;
+    const request = () => ({ ...this.#names, waitMillis: endless ? undefined : millis(Math.max(0, deadline - performance.now())) });
+    let grant;
+    for await (grant of this.#connection.stream('Acquire', request, signal, endless)) {
+      if (grant.acquired) break;
+    }
+    if (!grant?.acquired) throw new LockTimeoutError(`the lock '${this.#names.key}' was not granted in time`);
+    const { key, condition } = grant.ifHeld;
+    this.#ifHeld = condition.version ? { key, version: BigInt(condition.version) } : { key, ...condition };
+    this.#token = BigInt(grant.token);
+    if (performance.now() > this.#countsFrom + this.#fifth) {
+      const { response, sent } = await this.#repeat('Renew', performance.now() + this.#connection.timeoutMs, signal);
+      if (!response.held) return false;
+      this.#token = BigInt(response.token);
+      this.#countsFrom = sent;
+    }
+    if (this.signal.aborted) throw new ClosedError('the client is closed', 'CLIENT_CLOSED');
+    this.#keepRenewing().catch((error) => this.#lose(String(error)));
+    return true;
+  }
+
+  async #keepRenewing() {
+    for (;;) {
+      await sleep(Math.max(0, this.#countsFrom + this.#fifth - performance.now()), undefined, { signal: this.signal });
+      const { response, sent } = await this.#repeat('Renew', this.#usableUntil(), this.signal);
+      if (!response.held) this.#lose('it has expired, or its key was changed');
+      if (!this.held) return;
+      this.#countsFrom = sent;
+    }
+  }
+
+  async #sendRelease() {
+    try {
+      await this.#repeat('Release', performance.now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
+    } catch (error) {
+      // The lease will expire, so the caller has nothing to do about a failed release.
+      if (!(error instanceof AittaError)) throw error;
+    } finally {
+      this.#connection.leases.delete(this);
+    }
+  }
+
+  /** Attempts are short, because a frozen node must not use up the lease. */
+  async #repeat(method: string, deadline: number, signal?: AbortSignal) {
+    for (;;) {
+      const sent = performance.now();
+      try {
+        const timeoutMs = Math.ceil(Math.min(this.#fifth, deadline - sent));
+        return { response: await this.#connection.call(method, this.#names, signal, timeoutMs), sent };
+      } catch (error) {
+        if (!(error instanceof UnavailableError) || performance.now() + 50 >= deadline) throw error;
+      }
+      await sleep(50);
+    }
+  }
+}
+
+/** A lock whose holder, the leader, publishes a value such as its address. */
+export class Election {
+  readonly #connection: Connection;
+  readonly #table: string;
+  readonly #name: Data;
+
+  /** @internal */
+  constructor(connection: Connection, table: string, name: Data) {
+    this.#connection = connection;
+    this.#table = table;
+    this.#name = name;
+  }
+
+  /** Waits until the caller is the leader. Release the lease to resign. */
+  campaign(value: string, options: Omit<LockOptions, 'holder'> = {}): Promise<Lease> {
+    return Lease.acquire(this.#connection, this.#table, this.#name, { ...options, holder: value });
+  }
+
+  /** The leader's value; null if there is no leader. A leader that has crashed is reported for a while. */
+  async leader(options: CallOptions = {}): Promise<string | null> {
+    const leaders = this.observe(options);
+    const { value } = await leaders.next();
+    await leaders.return();
+    return value ?? null;
+  }
+
+  /** The current `leader`, and then each different one. A leader with a very short term may be left out. */
+  async *observe({ signal }: CallOptions = {}): AsyncGenerator<string | null, void> {
+    const request = () => ({ table: this.#table, key: bytes(this.#name) });
+    let leader: string | null | undefined;
+    for await (const { claim } of this.#connection.stream('Observe', request, signal, true)) {
+      const current: string | null = claim ? claim.holder : null;
+      if (current !== leader) yield (leader = current);
+    }
+  }
+}

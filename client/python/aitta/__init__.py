@@ -1,0 +1,41 @@
+"""The client of Aitta. Start with `Client`, or with `aitta.aio.Client` for asyncio.
+
+Keys and values are `bytes`, or `str` for UTF-8. Times are in seconds. Results are the messages of kv.proto.
+"""
+
+from . import ops
+from ._sync import Client, Election, Lease, Table, Watch
+from .errors import (
+    AccessDeniedError,
+    AittaError,
+    BatchError,
+    ClosedError,
+    LockTimeoutError,
+    NotFoundError,
+    OutcomeUnknownError,
+    RedisError,
+    RejectedError,
+    UnavailableError,
+)
+from .v1.kv_pb2 import Condition, Event
+
+__all__ = [
+    "AccessDeniedError",
+    "AittaError",
+    "BatchError",
+    "Client",
+    "ClosedError",
+    "Condition",
+    "Election",
+    "Event",
+    "Lease",
+    "LockTimeoutError",
+    "NotFoundError",
+    "OutcomeUnknownError",
+    "RedisError",
+    "RejectedError",
+    "Table",
+    "UnavailableError",
+    "Watch",
+    "ops",
+]

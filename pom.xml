@@ -323,7 +323,7 @@
         <includes><include>LICENSE</include><include>NOTICE</include></includes>
         <targetPath>META-INF</targetPath>
       </resource>
-      <resource><directory>src/main/proto</directory></resource>
+      <resource><directory>src/main/proto</directory><excludes><exclude>buf.yaml</exclude></excludes></resource>
     </resources>
     <plugins>
       <plugin>

@@ -39,10 +39,38 @@
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>
     </dependencySet>
+    <!-- What the API's .proto files import, and the details of its errors. -->
+    <dependencySet>
+      <outputDirectory>proto</outputDirectory>
+      <scope>runtime</scope>
+      <useProjectArtifact>false</useProjectArtifact>
+      <includes>
+        <include>com.google.api.grpc:proto-google-common-protos</include>
+        <include>com.google.protobuf:protobuf-java</include>
+      </includes>
+      <unpack>true</unpack>
+      <unpackOptions>
+        <includes>
+          <include>google/api/annotations.proto</include>
+          <include>google/api/http.proto</include>
+          <include>google/rpc/*.proto</include>
+          <include>google/protobuf/any.proto</include>
+          <include>google/protobuf/descriptor.proto</include>
+          <include>google/protobuf/duration.proto</include>
+        </includes>
+      </unpackOptions>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
+    </dependencySet>
   </dependencySets>
   <fileSets>
     <fileSet><directory>docs</directory></fileSet>
     <fileSet><directory>deploy</directory></fileSet>
+    <fileSet>
+      <directory>src/main/proto</directory>
+      <outputDirectory>proto</outputDirectory>
+      <includes><include>buf.yaml</include><include>aitta/v1/*</include></includes>
+    </fileSet>
     <fileSet>
       <directory>.</directory>
       <outputDirectory>/</outputDirectory>

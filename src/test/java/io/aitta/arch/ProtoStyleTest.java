@@ -12,6 +12,7 @@ import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.LoadProto;
+import io.aitta.proto.v1.LockProto;
 import io.aitta.proto.v1.OptionsProto;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,20 +37,11 @@ class ProtoStyleTest {
             BackupProto.getDescriptor(),
             ErrorsProto.getDescriptor(),
             LoadProto.getDescriptor(),
+            LockProto.getDescriptor(),
             HttpProto.getDescriptor(),
             OptionsProto.getDescriptor());
 
-    /**
-     * Services and responses keep the short names that the methods share. Error reasons are sent by name, and the kinds
-     * of Redis replies have RESP's names.
-     */
-    private static final String RULES =
-            """
-            {"version": "v2", "breaking": {"use": ["FILE"]}, "lint": {"use": ["STANDARD"], "except": ["SERVICE_SUFFIX",
-              "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME", "RPC_REQUEST_RESPONSE_UNIQUE"],
-              "ignore_only": {"ENUM_VALUE_PREFIX": ["aitta/v1/errors.proto", "aitta/v1/redis.proto"],
-                              "ENUM_ZERO_VALUE_SUFFIX": ["aitta/v1/redis.proto"]}}}
-            """;
+    private static final Path RULES = Path.of("src", "main", "proto", "buf.yaml");
 
     /**
      * The API that clients may rely on. To include additions: {@code mvn test -Pslow -Dtest=ProtoStyleTest
@@ -84,6 +76,20 @@ class ProtoStyleTest {
     }
 
     @Test
+    void everyFileNamesItsPackageInGoAndCSharp() {
+        var files = new LinkedHashMap<String, FileDescriptor>();
+        API.forEach(file -> addWithImports(file, files));
+
+        assertThat(files.values())
+                .filteredOn(file -> file.getPackage().equals("aitta.v1"))
+                .hasSameSizeAs(RULES.resolveSibling("aitta/v1").toFile().list((in, name) -> name.endsWith(".proto")))
+                .allSatisfy(file -> {
+                    assertThat(file.getOptions().getGoPackage()).isEqualTo("aitta.io/api/aitta/v1;aittav1");
+                    assertThat(file.getOptions().getCsharpNamespace()).isEqualTo("Aitta.V1");
+                });
+    }
+
+    @Test
     void noChangeBreaksClients() throws Exception {
         var result = buf("breaking", current.toString(), "--against", PROMISED.toString());
         assertThat(result.status()).as(result.output()).isZero();
@@ -108,7 +114,7 @@ class ProtoStyleTest {
     private static Result buf(String... words) throws Exception {
         var command = new ArrayList<>(List.of("buf"));
         command.addAll(List.of(words));
-        command.addAll(List.of("--path", "aitta/v1", "--config", RULES));
+        command.addAll(List.of("--path", "aitta/v1", "--config", RULES.toString()));
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         var output = new String(process.getInputStream().readAllBytes());
         assertThat(process.waitFor(30, TimeUnit.SECONDS)).isTrue();

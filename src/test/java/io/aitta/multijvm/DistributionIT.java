@@ -5,6 +5,7 @@ import static io.aitta.multijvm.EmptyProject.found;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Prerequisites;
+import io.aitta.Programs;
 import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("packaging")
 @Timeout(360)
 class DistributionIT {
+    private static final Pattern IMPORT = Pattern.compile("(?m)^import \"(.+)\";");
     private static final String NATIVE = ".*\\.(so|dll|dylib|jnilib)";
     private static final String LEGAL = "(?i)(.*/)?[^/]*(license|notice|copying)[^/]*(?<!\\.class)";
 
@@ -102,6 +104,29 @@ class DistributionIT {
         assertThat(files(home.resolve("lib/rocksdbjni-" + found("<rocksdb.version>([^<]+)<", AITTA_POM) + ".jar")))
                 .filteredOn(file -> file.matches(NATIVE))
                 .containsExactlyInAnyOrder("librocksdbjni-linux64.so", "librocksdbjni-linux-aarch64.so");
+    }
+
+    @Test
+    void theProtosComeWithAllTheirImportsAndPassTheLinter() throws IOException {
+        Path protos = home.resolve("proto");
+        assertThat(protos.resolve("aitta/v1").toFile().list())
+                .containsExactlyInAnyOrder(
+                        Path.of("src/main/proto/aitta/v1").toFile().list());
+        assertThat(protos.resolve("google/rpc/error_details.proto")).isNotEmptyFile();
+        // Unlike some builds of protoc, buf has the files of google/protobuf built in, and would not miss them.
+        try (var files = Files.walk(protos)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                assertThat(IMPORT.matcher(Files.readString(file)).results())
+                        .allSatisfy(imported ->
+                                assertThat(protos.resolve(imported.group(1))).isNotEmptyFile());
+            }
+        }
+
+        Prerequisites.require(Programs.find("buf").isPresent(), "buf (npm install --global @bufbuild/buf)");
+        try (var buf = Program.of(dir, List.of("buf", "lint", protos.toString()), Map.of())) {
+            var result = buf.result();
+            assertThat(result.status()).as(result.out() + result.err()).isZero();
+        }
     }
 
     @Test

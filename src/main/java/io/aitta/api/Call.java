@@ -6,6 +6,7 @@ import io.aitta.common.OutsideText;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.proto.v1.ErrorReason;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -35,6 +36,9 @@ public record Call(
         int connection,
         int clientVersion,
         boolean isInStream) {
+    /** How often an idle stream sends a response. Proxies close a stream that is silent, most of them after 60 s. */
+    public static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(5);
+
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */

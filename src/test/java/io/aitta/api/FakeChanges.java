@@ -18,9 +18,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /** The change feed of partitions in memory. Tests make the changes. Thread-safe: one lock guards everything. */
 public final class FakeChanges implements ChangeAccess {
@@ -32,6 +34,8 @@ public final class FakeChanges implements ChangeAccess {
     private final Map<PartitionId, SlotRange> slots = new HashMap<>();
     private final Routing routing;
     private int asked;
+    private int progressChecks;
+    private Predicate<PartitionId> reportsProgress = partition -> false;
 
     public FakeChanges() {
         this(new FakeTopology());
@@ -63,6 +67,15 @@ public final class FakeChanges implements ChangeAccess {
 
     public synchronized int waiting() {
         return waiting.size();
+    }
+
+    /** At first no partition reports progress, so that the responses of a watch do not depend on the time. */
+    public synchronized void reportProgress(Predicate<PartitionId> isReachable) {
+        reportsProgress = isReachable;
+    }
+
+    public synchronized int progressChecks() {
+        return progressChecks;
     }
 
     public synchronized int asked() {
@@ -125,14 +138,29 @@ public final class FakeChanges implements ChangeAccess {
     }
 
     @Override
-    public synchronized Cancellable changes(
+    public synchronized Pending changes(
             PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then) {
         asked++;
         var handle = new Object();
         respond(handle, new Request(partition, afterIndex, span, maxBytes, then));
-        return () -> {
-            synchronized (this) {
-                waiting.remove(handle);
+        return new Pending() {
+            @Override
+            public void withdraw() {
+                synchronized (FakeChanges.this) {
+                    waiting.remove(handle);
+                }
+            }
+
+            @Override
+            public OptionalLong unchangedTo() {
+                synchronized (FakeChanges.this) {
+                    progressChecks++;
+                    if (!reportsProgress.test(partition)) {
+                        return OptionalLong.empty();
+                    }
+                    long end = ((Response.RetainedRange) kept(partition)).index();
+                    return OptionalLong.of(waiting.containsKey(handle) ? end : afterIndex);
+                }
             }
         };
     }

@@ -79,7 +79,7 @@ public record AdminServiceFactory(
         var users = new UserService(commands, view, health, access);
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);
-        var topologyWatch = new TopologyWatch(messages);
+        var topologyWatch = new TopologyWatch(messages, Call.PROGRESS_INTERVAL);
         var config = new SettingsService(commands, view, live, settings, access);
         var slowThreshold = settings.follow(now -> MetricsSettings.read(now).slowThreshold());
         var info = new InfoService(view, messages, live, slowThreshold);

@@ -3,6 +3,7 @@ package io.aitta.api.admin;
 import io.aitta.api.TopologySource;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.WatchTopologyRequest;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.apache.pekko.NotUsed;
@@ -16,22 +17,28 @@ import org.jspecify.annotations.Nullable;
 /**
  * Streams the topology to a client: first the current one, then a new one after each change. If the client wants
  * differences, it gets only the changes after the first message. A slow client skips intermediate topologies, and its
- * next difference covers them. At most one topology waits for each client. Thread-safe.
+ * next difference covers them. At most two topologies wait for each client. Thread-safe.
  */
 final class TopologyWatch {
+    /** Stands for an interval without a new topology. Compared by identity. */
+    private static final Topology IDLE = Topology.newBuilder().build();
+
     private final TopologySource topology;
+    private final Duration idleInterval;
     /** The last difference that was computed. Most watchers need the same one. */
     private volatile @Nullable Difference lastDifference;
 
     private record Difference(Topology base, Topology now, Topology changes) {}
 
-    TopologyWatch(TopologySource topology) {
+    /** @param idleInterval how often an idle stream of differences gets an empty difference */
+    TopologyWatch(TopologySource topology, Duration idleInterval) {
+        this.idleInterval = idleInterval;
         this.topology = topology;
     }
 
     Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request) {
-        return Source.<Topology>queue(1, OverflowStrategy.dropHead())
-                .mapMaterializedValue(this::feed)
+        var topologies = Source.<Topology>queue(1, OverflowStrategy.dropHead()).mapMaterializedValue(this::feed);
+        return (request.getDifferences() ? topologies.keepAlive(idleInterval, () -> IDLE) : topologies)
                 .statefulMapConcat(changesAbove(request.getKnownEpoch(), request.getDifferences()));
     }
 
@@ -57,6 +64,9 @@ final class TopologyWatch {
                 Optional<Topology> last = Optional.empty();
             };
             return next -> {
+                if (next == IDLE) {
+                    return sent.last.map(last -> changes(last, last)).stream().toList();
+                }
                 boolean isNews = sent.last
                         .map(last -> next.getEpoch() >= last.getEpoch() && !next.equals(last))
                         .orElse(knownEpoch == 0 || next.getEpoch() > knownEpoch);

@@ -43,7 +43,12 @@ public record WatchService(
         var token = request.getToken().isEmpty()
                 ? Optional.<WatchToken>empty()
                 : Optional.of(WatchToken.decode(request.getToken(), table).only(slots));
-        return Source.fromGraph(
-                new WatchStage(new Watched(table, slots, span, token), changes, routing, collections, call.memory()));
+        return Source.fromGraph(new WatchStage(
+                new Watched(table, slots, span, token),
+                changes,
+                routing,
+                collections,
+                call.memory(),
+                Call.PROGRESS_INTERVAL));
     }
 }

@@ -19,6 +19,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.apache.pekko.stream.Attributes;
@@ -51,10 +52,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
     private static final Duration TOKEN_INTERVAL = Duration.ofSeconds(1);
 
-    /** How soon a watch that gets no changes notices a forced recovery. */
-    private static final Duration RECOVERY_CHECK_INTERVAL = Duration.ofSeconds(5);
-
-    private static final Object RECOVERY_TIMER = new Object();
+    private static final Object PROGRESS_TIMER = new Object();
 
     private final Outlet<WatchResponse> out = Outlet.create("Watch.out");
     private final Watched watched;
@@ -62,10 +60,20 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
     private final Routing routing;
     private final CollectionCodec collections;
     private final Reservation memory;
+    private final Duration progressInterval;
 
-    /** @param memory is charged for the changes that are buffered here; the caller closes it */
+    /**
+     * @param memory is charged for the changes that are buffered here; the caller closes it
+     * @param progressInterval how often a watch that gets no changes sends a token, and looks for a forced recovery
+     */
     WatchStage(
-            Watched watched, ChangeAccess changes, Routing routing, CollectionCodec collections, Reservation memory) {
+            Watched watched,
+            ChangeAccess changes,
+            Routing routing,
+            CollectionCodec collections,
+            Reservation memory,
+            Duration progressInterval) {
+        this.progressInterval = progressInterval;
         this.memory = memory;
         this.watched = watched;
         this.changes = changes;
@@ -88,7 +96,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         /** The position up to which changes were sent, or were queued as responses. */
         WatchPosition position;
         /** The pending request to the partition; null if there is none. */
-        ChangeAccess.@Nullable Cancellable pending;
+        ChangeAccess.@Nullable Pending pending;
         /** The number of the last request. Responses to earlier ones are ignored. */
         int request;
         /** Changes that have arrived and wait to be sent; null if there are none. */
@@ -147,7 +155,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         @Override
         public void preStart() {
-            scheduleWithFixedDelay(RECOVERY_TIMER, RECOVERY_CHECK_INTERVAL, RECOVERY_CHECK_INTERVAL);
+            scheduleWithFixedDelay(PROGRESS_TIMER, progressInterval, progressInterval);
             var from = watched.from().map(WatchToken::positions);
             whenLocated(from.map(locator::retained).orElseGet(() -> locator.newest(watched.slots())), positions -> {
                 if (positions.equals(from.orElse(positions))) {
@@ -357,11 +365,31 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
             }
         }
 
+        /**
+         * Moves the positions past the entries that had nothing for this watch, so that its token does not expire with
+         * them, and sends the token, so that no proxy closes the stream as idle. A client takes that response as a sign
+         * that it has missed nothing, so none is sent while a partition is out of reach.
+         */
+        private void reportProgress() {
+            boolean isCurrent = !watches.isEmpty();
+            for (var watch : watches) {
+                var unchangedTo = watch.pending == null ? OptionalLong.empty() : watch.pending.unchangedTo();
+                unchangedTo.ifPresent(index -> watch.position = watch.position.at(index));
+                isCurrent &= unchangedTo.isPresent();
+            }
+            if (isCurrent) {
+                tokenDue = true;
+                proceed();
+            }
+        }
+
         @Override
         public void onTimer(Object key) {
-            if (key == RECOVERY_TIMER) {
+            if (key == PROGRESS_TIMER) {
                 if (wasRecovered()) {
                     failStage(WatchToken.expiredByRecovery());
+                } else {
+                    reportProgress();
                 }
                 return;
             }

@@ -14,5 +14,8 @@
  *
  * <p>A token has a partition and a log index for each range of slots ({@code WatchPosition}). A watch learns of a split
  * from the parent's log, and follows the child from that index; so do backups.
+ *
+ * <p>Every 5 s, a watch reads from the tails how far the logs have nothing for it, and sends that as its token. This
+ * takes no message to a tail or a replica.
  */
 package io.aitta.api.watch;

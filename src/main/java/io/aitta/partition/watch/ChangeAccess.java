@@ -5,6 +5,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.requests.PartitionAccess;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /**
@@ -50,6 +51,16 @@ public interface ChangeAccess {
         void withdraw();
     }
 
+    /** A request for changes that has no response yet. */
+    interface Pending extends Cancellable {
+        /**
+         * The index up to which the log is known to have nothing for this request, at least its {@code afterIndex}. It
+         * follows the end of the log within a few seconds. Empty if this node has not reached a replica that receives
+         * new entries for 5 s. Cheap: it sends no message.
+         */
+        OptionalLong unchangedTo();
+    }
+
     /**
      * Asks for the range of log indexes whose changes the partition retains now.
      *
@@ -66,5 +77,5 @@ public interface ChangeAccess {
      * @param maxBytes approximate maximum size of the response; the changes of one entry are never split
      * @param then called once, by any thread, possibly before this method returns; must not block
      */
-    Cancellable changes(PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then);
+    Pending changes(PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then);
 }

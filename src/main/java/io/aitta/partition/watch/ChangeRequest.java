@@ -11,9 +11,10 @@ final class ChangeRequest {
     final long askedAfter;
     /**
      * The index up to which the log was searched without finding a change in the span. It starts at
-     * {@link #askedAfter}.
+     * {@link #askedAfter}. The watcher reads it from any thread and puts it into its token, so it must never pass a
+     * change, not even one that is in the response.
      */
-    long after;
+    volatile long after;
     /**
      * The {@link System#nanoTime()} since which the lookups for this request have been failing; 0 if the last lookup
      * did not fail.

@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -61,6 +62,10 @@ final class ChangeTail {
     private boolean isIdleCheckDue;
     /** The {@link System#nanoTime()} since which reads of the partition have been failing; 0 if they succeed. */
     private long failingSinceNanos;
+    /** Until when the last successful read counts as proof that a replica can be reached. */
+    private volatile long reachableUntilNanos = System.nanoTime();
+    /** When the waiting requests were last moved to the tail. */
+    private long advancedNanos = System.nanoTime();
 
     /**
      * @param drop unregisters this tail, so that new requests go to a new tail. This tail still serves requests that
@@ -83,13 +88,25 @@ final class ChangeTail {
         this.drop = drop;
     }
 
-    ChangeAccess.Cancellable ask(ChangeRequest request) {
+    ChangeAccess.Pending ask(ChangeRequest request) {
         run(() -> serve(request));
-        return () -> run(() -> {
-            waiters.remove(request);
-            queued.remove(request);
-            lookingUp.remove(request);
-        });
+        return new ChangeAccess.Pending() {
+            @Override
+            public void withdraw() {
+                run(() -> {
+                    waiters.remove(request);
+                    queued.remove(request);
+                    lookingUp.remove(request);
+                });
+            }
+
+            @Override
+            public OptionalLong unchangedTo() {
+                return System.nanoTime() - reachableUntilNanos < 0
+                        ? OptionalLong.of(request.after)
+                        : OptionalLong.empty();
+            }
+        };
     }
 
     private void serve(ChangeRequest request) {
@@ -209,15 +226,30 @@ final class ChangeTail {
                 return;
             }
             isPolling = false;
-            failingSinceNanos = 0;
+            succeeded();
             if (reply instanceof ChangesReply.Page page && page.index() >= waiters.tail()) {
                 waiters.onNewChanges(page.changes());
+                advanceWaiters();
             } else {
                 // The changes after the tail are no longer retained, or a forced recovery has shortened the log.
                 waiters.beginAt(indexOf(reply));
                 queued.addAll(waiters.removeAll());
             }
         });
+    }
+
+    /** Visits all waiting requests, so it runs a few times in a read's timeout, and not after every poll. */
+    private void advanceWaiters() {
+        long now = System.nanoTime();
+        if (now - advancedNanos >= timeouts.read().toNanos() / 4) {
+            advancedNanos = now;
+            waiters.advanceAll();
+        }
+    }
+
+    private void succeeded() {
+        failingSinceNanos = 0;
+        reachableUntilNanos = System.nanoTime() + timeouts.read().toNanos();
     }
 
     private void lookUp(ChangeRequest request) {
@@ -232,7 +264,7 @@ final class ChangeTail {
             }
             request.failingSinceNanos = 0;
             if (!isPolling) {
-                failingSinceNanos = 0;
+                succeeded();
                 // No poll is running, so no request is waiting, and the tail may skip ahead to the replica's index.
                 waiters.beginAt(indexOf(reply));
             }
@@ -257,8 +289,8 @@ final class ChangeTail {
             return;
         }
         var changes = ((ChangesReply.Page) reply).changes();
-        request.after = changes.lookedAtTo();
-        if (changes.entries().isEmpty() && request.after - request.askedAfter < ChangeWaiters.PROGRESS_ENTRIES) {
+        if (changes.entries().isEmpty() && changes.lookedAtTo() - request.askedAfter < ChangeWaiters.PROGRESS_ENTRIES) {
+            request.after = changes.lookedAtTo();
             serve(request);
         } else {
             request.respond(new Response.Changed(changes, false));
@@ -296,6 +328,7 @@ final class ChangeTail {
     }
 
     private void failed(Rejection cause) {
+        reachableUntilNanos = System.nanoTime();
         if (placements.isGone(id)) {
             rejectAll(new Rejection(ErrorReason.PARTITION_NOT_FOUND, "partition " + id + " was removed"));
         } else if (failingSinceNanos == 0) {

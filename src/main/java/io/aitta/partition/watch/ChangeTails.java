@@ -47,7 +47,7 @@ public final class ChangeTails implements ChangeAccess {
     }
 
     @Override
-    public Cancellable changes(
+    public Pending changes(
             PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then) {
         if (afterIndex < 0) {
             throw new IllegalArgumentException("a log index is at least 0, not " + afterIndex);
@@ -55,7 +55,7 @@ public final class ChangeTails implements ChangeAccess {
         return ask(partition, new ChangeRequest(afterIndex, span, maxBytes, then));
     }
 
-    private Cancellable ask(PartitionId partition, ChangeRequest request) {
+    private Pending ask(PartitionId partition, ChangeRequest request) {
         return tails.computeIfAbsent(partition, newTail).ask(request);
     }
 }

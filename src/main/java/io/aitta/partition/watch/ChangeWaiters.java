@@ -53,6 +53,9 @@ final class ChangeWaiters {
     private long furthest;
 
     private long tail;
+    /** The tail at the last {@link #advanceAll}. */
+    private long advancedTo;
+
     private long progressAt;
     private long bytesSinceProgress;
 
@@ -230,10 +233,19 @@ final class ChangeWaiters {
         }
     }
 
+    /** Moves the waiting requests to the tail, without a response. */
+    void advanceAll() {
+        if (advancedTo != tail) {
+            advancedTo = tail;
+            all().forEach(request -> request.after = Math.max(request.after, tail));
+        }
+    }
+
     private void tellProgress() {
         progressAt = tail;
         bytesSinceProgress = 0;
-        for (var request : all().filter(waiting -> waiting.after < tail).toList()) {
+        for (var request : all().filter(waiting -> waiting.askedAfter < tail && waiting.after <= tail)
+                .toList()) {
             remove(request);
             request.respond(new ChangeAccess.Response.Changed(new Changes(List.of(), tail), true));
         }

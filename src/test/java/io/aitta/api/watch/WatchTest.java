@@ -275,6 +275,16 @@ class WatchTest {
             super(wanted);
         }
 
+        /** Drops the empty differences that a stream gets if the test stalls. */
+        @Override
+        public void onNext(Topology message) {
+            if (message.getBaseEpoch() == message.getEpoch()) {
+                request(1);
+            } else {
+                super.onNext(message);
+            }
+        }
+
         List<Long> epochs() {
             return seen.stream().map(Topology::getEpoch).toList();
         }

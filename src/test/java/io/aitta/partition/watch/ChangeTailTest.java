@@ -139,6 +139,34 @@ class ChangeTailTest {
     }
 
     @Test
+    void aWaitingRequestFollowsTheLogWhileAReplicaIsInReach() {
+        holdOn(n1, store);
+        var idle = new Watcher(n2.access, P, 0, key("idle"));
+        await(() -> assertThat(idle.unchangedTo()).hasValue(0));
+
+        store.set("other", "v");
+        store.set("other", "w");
+        n1.notifyProgress();
+
+        await(() -> assertThat(idle.unchangedTo()).hasValue(2));
+        assertThat(idle.after).as("it got no response").isZero();
+        cluster.lose(n1);
+        await(() -> assertThat(idle.unchangedTo()).isEmpty());
+    }
+
+    @Test
+    void theProgressOfARequestNeverPassesTheChangesInItsResponse() {
+        holdOn(n1, store);
+        store.set("k", "v");
+        var response = new CompletableFuture<ChangeAccess.Response>();
+
+        var pending = n1.access.changes(P, 0, KeySpan.ALL, 200, response::complete);
+
+        response.join();
+        assertThat(pending.unchangedTo().orElse(0)).isZero();
+    }
+
+    @Test
     void aWatcherThatPausesResumesWhereItWas() {
         holdOn(n1, store);
         var watcher = new Watcher(n1.access, P, 0, KeySpan.ALL);

@@ -5,6 +5,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -21,7 +22,7 @@ final class Watcher implements Consumer<ChangeAccess.Response> {
     private final ChangeAccess access;
     private final PartitionId partition;
     private final KeySpan span;
-    private volatile ChangeAccess.Cancellable asked;
+    private volatile ChangeAccess.Pending asked;
 
     Watcher(ChangeAccess access, PartitionId partition, long after, KeySpan span) {
         this.access = access;
@@ -33,6 +34,10 @@ final class Watcher implements Consumer<ChangeAccess.Response> {
 
     private void ask() {
         asked = access.changes(partition, after, span, 200, this);
+    }
+
+    OptionalLong unchangedTo() {
+        return asked.unchangedTo();
     }
 
     void withdraw() {

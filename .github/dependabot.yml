@@ -54,15 +54,7 @@ updates:
       - dependency-name: aitta
 
   - package-ecosystem: npm
-    directories: [/examples/bullmq, /examples/javascript, /src/site]
-    schedule:
-      interval: monthly
-    groups:
-      examples:
-        patterns: ['*']
-
-  - package-ecosystem: pip
-    directory: /examples/python
+    directories: [/client/node, /examples/bullmq, /src/site]
     schedule:
       interval: monthly
     groups:

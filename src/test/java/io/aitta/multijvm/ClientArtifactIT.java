@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The program in docs/building/clients.md runs in an empty project that has only the dependency from that page. */
+/** The program in client/README.md runs in an empty project that has only the dependency from the guide. */
 @Timeout(360)
 class ClientArtifactIT {
     private static final Path PAGE = Path.of("docs/building/clients.md");
@@ -35,7 +35,7 @@ class ClientArtifactIT {
 
             Path program = project.write(
                     "Hello.java",
-                    snippet(PAGE, "java")
+                    snippet(Path.of("client", "README.md"), "java")
                             .replace("127.0.0.1:7400", aitta.endpoint().toString()));
             var java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
             assertThat(project.run(List.of(java, "-cp", classPath, program.toString())))

@@ -8,12 +8,10 @@ import com.google.common.collect.ImmutableMap;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
-import io.aitta.common.NewTables;
 import io.aitta.platform.config.Directories;
 import io.aitta.redis.port.RespClient;
 import io.aitta.redis.port.SplitRedis;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,7 +23,6 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -44,9 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ExamplesIT {
     private static final Path HOME = Path.of("target", "examples").toAbsolutePath();
     private static final Pattern NO_NETWORK = Pattern.compile(
-            "ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|ERR_SOCKET_TIMEOUT"
-                    + "|Failed to establish a new connection|ConnectTimeoutError|Read timed out|ProxyError");
-    private static final int PARTITIONS = 8;
+            "ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|ERR_SOCKET_TIMEOUT");
 
     /** The interpreter that sees Debian's python3-celery. */
     private static final String DEBIAN_PYTHON = "/usr/bin/python3";
@@ -59,21 +54,6 @@ class ExamplesIT {
 
     @RegisterExtension
     final Stage stage = new Stage();
-
-    @BeforeAll
-    static void copyProtocol() throws IOException {
-        copy(Path.of("src", "main", "proto", "aitta", "v1"));
-    }
-
-    @Test
-    void theTourInJavaScriptCanBeginAtAnyNodeAndBeRepeated() throws IOException {
-        var example = installedByNpm(Path.of("examples", "javascript"));
-        var program = example.resolve("example.js").toString();
-        var cluster = stage.shared(Cluster.Plan.forked(3));
-        for (var node : List.of(cluster.node(1), cluster.node(2))) {
-            assertPrinted(run("node", program, node.endpoint().toString()), expected("true", "false", "70,30"));
-        }
-    }
 
     @Test
     void bullMqLosesNoJobWhilePrimariesAreKilled() throws IOException {
@@ -236,7 +216,7 @@ class ExamplesIT {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "examples/javascript",
+                "client/node",
                 "examples/bullmq",
                 "src/test/resources/json-libraries",
                 "src/test/resources/redis-client"
@@ -247,63 +227,10 @@ class ExamplesIT {
                 .doesNotContain("\"resolved\"", "://registry");
     }
 
-    @Test
-    void theTourInPythonRuns() throws IOException {
-        needs("python3", "-c", "import venv, ensurepip");
-        var example = copy(Path.of("examples", "python"));
-        var python = example.resolve("venv").resolve("bin").resolve("python").toString();
-        install("python3", "-m", "venv", example.resolve("venv").toString());
-        install(
-                python,
-                "-m",
-                "pip",
-                "install",
-                "--retries=1",
-                "-r",
-                example.resolve("requirements.txt").toString());
-        var packages = run(python, "-c", "import sysconfig; print(sysconfig.get_path('purelib'))");
-        var generated = run(
-                python,
-                "-m",
-                "grpc_tools.protoc",
-                "-I" + HOME.resolve(Path.of("src", "main", "proto")),
-                "-I" + packages.out().strip(),
-                "--python_out=" + example,
-                "--grpc_python_out=" + example,
-                "aitta/v1/kv.proto",
-                "aitta/v1/admin.proto",
-                "aitta/v1/options.proto",
-                "aitta/v1/redis.proto");
-        assertThat(generated.status()).as(generated.err()).isZero();
-        var expected = expected("True", "False", "[70, 30]");
-        var program = example.resolve("example.py").toString();
-        var cluster = stage.shared(Cluster.Plan.forked(3));
-        // The pipeline is shown in JavaScript only.
-        assertPrinted(
-                run(python, program, cluster.node(1).endpoint().toString()), expected.subList(0, expected.size() - 1));
-    }
-
     private static void assertPrinted(Program.Result result, List<String> beginnings) {
         assertThat(result.status()).as(result.err()).isZero();
         assertThat(result.out().lines().toList())
                 .zipSatisfy(beginnings, (line, beginning) -> assertThat(line).startsWith(beginning));
-    }
-
-    /** The beginning of each line that an example prints. */
-    private static List<String> expected(String yes, String no, String transferred) {
-        int partition = NewTables.partitionOf("greeting".getBytes(StandardCharsets.UTF_8), PARTITIONS);
-        return List.of(
-                "connected: 3 nodes, " + PARTITIONS + " partitions",
-                "get: hello, from partition " + partition,
-                "increment: 42",
-                "conditional set: " + yes + ", then " + no + ", for it is 'hi' now",
-                "rejected: NOT_A_NUMBER",
-                "transaction: " + yes + ", " + transferred,
-                "scan: {bank}:alice = 70",
-                "scan: {bank}:bob = 30",
-                "watch: KIND_SET greeting moi",
-                "watch: KIND_DELETE greeting",
-                "pipeline: 1000 sets");
     }
 
     // ---- installing and running ----------------------------------------------------------------------------------

@@ -105,6 +105,16 @@ final class Program implements AutoCloseable {
         return this;
     }
 
+    /** Writes a line to the standard input of the process, which stays open. */
+    void type(String line) {
+        try {
+            process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+            process.getOutputStream().flush();
+        } catch (IOException e) {
+            throw new UncheckedIOException("the process has exited: " + errors(), e);
+        }
+    }
+
     long pid() {
         return process.pid();
     }

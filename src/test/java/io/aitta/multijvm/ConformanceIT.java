@@ -1,0 +1,273 @@
+package io.aitta.multijvm;
+
+import static io.aitta.multijvm.EmptyProject.found;
+import static io.aitta.multijvm.EmptyProject.snippet;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.client.AittaClient;
+import io.aitta.platform.security.TestCa;
+import io.aitta.platform.security.TokenFile;
+import io.aitta.platform.security.Tokens;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs the service of docs/building/clients.md in all languages at once, on one cluster and through the same faults. The
+ * programs are taken from the documentation, and the packages are installed from the files that a release has.
+ */
+@Tag("packaging")
+@Timeout(600)
+class ConformanceIT {
+    private static final Path GUIDE = Path.of("docs/building/clients.md");
+    private static final Path PYTHON_PAGE = Path.of("client/python/README.md");
+    private static final Path NODE_PAGE = Path.of("client/node/README.md");
+    private static final Path PROGRAMS = Path.of("src/test/resources/conformance");
+    private static final Pattern REPORT = Pattern.compile("(?m)^total (\\d+) at (\\d+) in term (\\d+)\\n");
+    private static final Duration LIMIT = Duration.ofMinutes(2);
+
+    /** Each service counts visits to pages of its own. Several pages spread its writes over the partitions. */
+    private static final int PAGES = 4;
+
+    /** Their watches may deliver a change twice. The packages drop such changes. */
+    private static final List<String> AT_LEAST_ONCE = List.of("java", "go");
+
+    private record Report(String service, long total, long time, long term) {}
+
+    @TempDir
+    static Path dir;
+
+    private static ClientPackages packages;
+
+    @RegisterExtension
+    final Stage stage = new Stage();
+
+    private final Map<String, Program> services = new LinkedHashMap<>();
+
+    /** How often each service was told of a visit to each of its pages. */
+    private int visits;
+
+    @BeforeAll
+    static void install() {
+        packages = ClientPackages.installIn(dir);
+    }
+
+    @AfterEach
+    void stopServices() {
+        services.values().forEach(Program::close);
+    }
+
+    @Test
+    void theServiceIsExactInEachLanguageWhileNodesAreKilledAndFrozen() throws Exception {
+        var cluster = stage.cluster(Cluster.Plan.forked(3).with("aitta.table.default-partitions=6"))
+                .start();
+        startServices(cluster.endpoints());
+        // A service campaigns after its watch is established.
+        awaitEach("leads", output -> REPORT.matcher(output).find());
+
+        // Each node fails once, so each watch breaks at least once.
+        visitUntilAllHaveCaughtUp("all nodes run");
+        cluster.kill(cluster.node(1));
+        visitUntilAllHaveCaughtUp("n1 is killed");
+        cluster.restart(cluster.node(1));
+        cluster.awaitWhole();
+        visitUntilAllHaveCaughtUp("n1 is back");
+        cluster.node(2).pause();
+        visitUntilAllHaveCaughtUp("n2 is frozen");
+        // The node now reads the writes that were sent to it, and that other nodes have applied since.
+        cluster.node(2).resume();
+        cluster.awaitWhole();
+        visitUntilAllHaveCaughtUp("n2 has resumed");
+        cluster.kill(cluster.node(3));
+        visitUntilAllHaveCaughtUp("n3 is killed");
+
+        String total = "total " + visits * PAGES * services.size() + " ";
+        awaitEach("reports the " + total, output -> output.contains(total));
+        var table = cluster.client(LIMIT, cluster.allBut(cluster.node(3))).table("default");
+        for (String key : keys()) {
+            assertThat(table.get(key).await().orElseThrow().utf8()).as(key).isEqualTo("" + visits);
+        }
+        services.forEach(this::assertCompleteWatch);
+        assertOneLeaderAtATime();
+    }
+
+    @Test
+    void theServiceHasAtMostThirtyLines() throws IOException {
+        for (String language : List.of("java", "python", "js")) {
+            assertThat(snippet(GUIDE, language).lines()).as(language).hasSizeLessThanOrEqualTo(30);
+        }
+    }
+
+    @Test
+    void eachFeatureOfThePackagesWorksWithTlsAndTokens() throws IOException {
+        var ca = new TestCa(dir.resolve("ca"), "n1=127.0.0.1,localhost,aitta.test");
+        String writer = Tokens.create();
+        String reader = Tokens.create();
+        var tokens = Files.write(
+                dir.resolve("tokens"),
+                List.of(
+                        TokenFile.line("writer", writer, TokenFile.grants("admin")),
+                        TokenFile.line("reader", reader, TokenFile.grants("read-only:default"))));
+        var node = new ClusterNode("n1", "127.0.0.1", dir.resolve("n1"), dir.resolve("n1.log"));
+        try {
+            node.begin(
+                    Optional.empty(),
+                    List.of(node.clusterAddress()),
+                    List.of(
+                            "aitta.meta.replicas=1",
+                            "aitta.table.default-partitions=2",
+                            "aitta.security.token-file=" + tokens,
+                            "aitta.security.tls.certificate=" + ca.certificate("n1"),
+                            "aitta.security.tls.key=" + ca.key("n1")));
+            try (var client = AittaClient.builder()
+                    .endpoints(List.of(node.endpoint()))
+                    .tls(ca.authority())
+                    .token(writer)
+                    .build()) {
+                Await.until("the node serves", Cluster.READY_LIMIT, () -> client.table("default")
+                        .multiSet(Map.of("a", "", "b", ""))
+                        .handle((outcomes, failure) -> failure == null)
+                        .join());
+            }
+            var environment = Map.of(
+                    "PORT", "" + node.ports().grpc(), "CA", ca.authority().toString(), "WRITER", writer, "READER", reader);
+            run(environment, packages.python(), PROGRAMS.resolve("features.py").toString());
+            run(environment, "node", write("features.js", Files.readString(PROGRAMS.resolve("features.js"))));
+        } finally {
+            node.close();
+        }
+    }
+
+    @Test
+    void theExamplesInThePackagesPagesRun() throws IOException {
+        var cluster = stage.cluster(Cluster.Plan.of(1)).start();
+        String python = snippet(PYTHON_PAGE, "python").replace("127.0.0.1:7400", cluster.endpoints());
+        assertThat(run(Map.of(), packages.python(), write("example.py", python)))
+                .isEqualTo("True b'30'\n1\nNOT_A_NUMBER\n");
+        cluster.client(LIMIT).table("default").flush().await();
+        String js = snippet(NODE_PAGE, "js").replace("127.0.0.1:7400", cluster.endpoints());
+        assertThat(run(Map.of(), "node", write("example.js", js))).isEqualTo("true 30\n1\nNOT_A_NUMBER\n");
+    }
+
+    private void startServices(String endpoints) throws IOException {
+        var java = Program.command();
+        java.set(java.size() - 1, write("Visits.java", snippet(GUIDE, "java")));
+        String asyncio = found("(?s)```python\\R(import asyncio.*?)```", PYTHON_PAGE);
+        var commands = Map.of(
+                "java", java,
+                "python", List.of(packages.python(), write("visits.py", snippet(GUIDE, "python"))),
+                "asyncio", List.of(packages.python(), write("visits_aio.py", asyncio)),
+                "node", List.of("node", write("visits.js", snippet(GUIDE, "js"))),
+                "go", List.of(packages.goService(), "src/main/proto/aitta/v1/service-config.json"));
+        commands.forEach((name, program) -> {
+            var command = new ArrayList<>(program);
+            command.addAll(List.of(endpoints, name));
+            // Debian's grpc-go is older than 1.42, since which retries are on by default.
+            services.put(name, Program.of(dir, command, Map.of("GRPC_GO_RETRY", "on")));
+        });
+    }
+
+    /** Tells all services of more visits, and waits until each watch has shown them all. Then visits are left in flight. */
+    private void visitUntilAllHaveCaughtUp(String state) throws InterruptedException {
+        for (int i = 0; i < 10; i++) {
+            visit();
+            TimeUnit.MILLISECONDS.sleep(50);
+        }
+        var last = keys().stream().map(key -> key + " " + visits + "\n").toList();
+        awaitEach("sees visit " + visits + " while " + state, output -> last.stream().allMatch(output::contains));
+        stage.say("all services work while %s", state);
+        // The next fault meets these writes, and events for which the watches have no token yet.
+        IntStream.range(0, 10).forEach(i -> visit());
+        var first = keys().get(0) + " " + (visits - 8) + "\n";
+        awaitEach("sees more visits", output -> output.contains(first));
+    }
+
+    private void visit() {
+        visits++;
+        services.forEach((name, program) -> IntStream.range(0, PAGES).forEach(page -> program.type(name + page)));
+    }
+
+    private List<String> keys() {
+        return services.keySet().stream()
+                .flatMap(name -> IntStream.range(0, PAGES).mapToObj(page -> "visits:" + name + page))
+                .toList();
+    }
+
+    /** Fails at once if any service has had an error. */
+    private void awaitEach(String what, Predicate<String> isInOutput) {
+        services.forEach((name, program) -> Await.until(name + " " + what, LIMIT, () -> {
+            services.forEach(ConformanceIT::assertNoError);
+            return isInOutput.test(program.output());
+        }));
+    }
+
+    private static void assertNoError(String name, Program program) {
+        assertThat(program.isAlive()).as("%s runs: %s", name, program.errors()).isTrue();
+        assertThat(program.errors()).as(name).doesNotContain("Traceback", "Exception in thread");
+    }
+
+    private void assertCompleteWatch(String name, Program program) {
+        var lines = program.output().lines().toList();
+        for (String key : keys()) {
+            Stream<String> changes = lines.stream().filter(line -> line.startsWith(key + " "));
+            assertThat(AT_LEAST_ONCE.contains(name) ? changes.distinct() : changes)
+                    .as("the watch of " + name)
+                    .containsExactlyElementsOf(IntStream.rangeClosed(1, visits)
+                            .mapToObj(count -> key + " " + count)
+                            .toList());
+        }
+    }
+
+    /** A service takes the time of a report before it checks its lease, so the service was the leader at that time. */
+    private void assertOneLeaderAtATime() {
+        var reports = new ArrayList<Report>();
+        services.forEach((name, program) -> REPORT.matcher(program.output())
+                .results()
+                .forEach(line -> reports.add(new Report(
+                        name,
+                        Long.parseLong(line.group(1)),
+                        Long.parseLong(line.group(2)),
+                        Long.parseLong(line.group(3))))));
+        reports.sort(Comparator.comparingLong(Report::time));
+        for (int i = 1; i < reports.size(); i++) {
+            var earlier = reports.get(i - 1);
+            var later = reports.get(i);
+            long lowestTerm = earlier.term() + (earlier.service().equals(later.service()) ? 0 : 1);
+            assertThat(later.term()).as("%s follows %s", later, earlier).isGreaterThanOrEqualTo(lowestTerm);
+            assertThat(later.total()).as("%s follows %s", later, earlier).isGreaterThanOrEqualTo(earlier.total());
+        }
+        stage.say("%d reports, in %d terms", reports.size(), reports.stream().map(Report::term).distinct().count());
+    }
+
+    private static String write(String name, String content) throws IOException {
+        return Files.writeString(dir.resolve(name), content).toString();
+    }
+
+    private static String run(Map<String, String> environment, String... command) {
+        try (var program = Program.of(dir, List.of(command), environment)) {
+            var result = program.feed("").result();
+            assertThat(result.status()).as(result.out() + result.err()).isZero();
+            return result.out();
+        }
+    }
+}

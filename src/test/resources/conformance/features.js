@@ -1,0 +1,171 @@
+// Each feature of the Node.js package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, WRITER and READER.
+// The process must exit by itself, which shows that a closed client leaves no timer or connection behind.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { after, beforeEach, test } from 'node:test';
+import * as aitta from 'aitta-client';
+import { Duplicates } from './node_modules/aitta-client/dist/watch.js';
+
+const NODE = `localhost:${process.env.PORT}`;
+const DEAD = '127.0.0.1:1';
+const SECURE = { tls: { ca: readFileSync(process.env.CA) }, token: process.env.WRITER };
+const client = await aitta.connect([DEAD, NODE], { serverName: 'aitta.test', ...SECURE });
+const table = client.table();
+
+async function keysOf(entries) {
+  const keys = [];
+  for await (const { key } of entries) keys.push(String(key));
+  return keys;
+}
+
+async function first(items, matches = () => true) {
+  for await (const item of items) if (matches(item)) return item;
+}
+
+beforeEach(async () => table.multiDelete([...(await keysOf(table.scan({ keysOnly: true }))), 'a']));
+after(() => client.close());
+
+test('keys', async () => {
+  equal(await table.get('k'), null);
+  const { version } = await table.set('k', Uint8Array.of(255), { ttlMs: 600_000, onlyIf: { exists: false } });
+  equal((await table.set('k', 'other', { onlyIf: { exists: false } })).applied, false);
+  const { ttlMs, ...found } = await table.get('k');
+  deepEqual(found, { value: Buffer.of(255), version });
+  ok(ttlMs > 1000 && ttlMs <= 600_000);
+  ok(await table.persist('k'));
+  equal((await table.get('k')).ttlMs, undefined);
+  ok(await table.expire('k', 600_000));
+  equal(await table.append('k', 'ä'), 3);
+  equal(await table.delete('k', { onlyIf: { version } }), false);
+  ok((await table.exists('k')) && (await table.delete('k')));
+  equal(await client.table('default', { consistency: 'eventual', maxStalenessMs: 5000 }).exists('never'), false);
+});
+
+test('concurrent writes, and a repeated request id, are applied once', async () => {
+  equal(new Set(await Promise.all(Array.from({ length: 50 }, () => table.increment('n')))).size, 50);
+  for (let i = 0; i < 2; i++) equal(await table.increment('n', 2n ** 60n, { requestId: 'node' }), 2n ** 60n + 50n);
+  await rejects(table.increment('n', 0.5), RangeError);
+});
+
+test('a value above 4 MiB', async () => {
+  const watch = await table.watch({ key: 'large' });
+  await table.set('large', Buffer.alloc(5_000_000));
+  for (const { value } of [await table.get('large'), await first(watch), await first(table.scan({ prefix: 'large' }))]) equal(value.length, 5_000_000);
+});
+
+test('batches', async () => {
+  equal((await table.multiSet(new Map([['a', '1'], ['b', '2']]), { ttlMs: 600_000 })).length, 2);
+  deepEqual((await table.multiGet(['a', 'x', 'b'])).map((read) => read && String(read.value)), ['1', null, '2']);
+  await table.execute(['SADD', 'set', 'member']);
+  await rejects(table.multiGet(['a', 'set']), (batch) => batch instanceof aitta.BatchError && batch.results[1].reason === 'WRONG_TYPE');
+  deepEqual(await table.multiDelete(['a', 'x']), [true, false]);
+});
+
+test('transactions', async () => {
+  const then = [{ set: 'a', value: '1', ttlMs: 600_000 }, { append: 'a', value: '0' }, { increment: 'a', amount: 5 }, { persist: 'a' }];
+  const done = await table.transaction({ when: [{ key: 'a', version: 0n }], then: [...then, { expire: 'a', ttlMs: 600_000 }, { delete: 'b' }] });
+  deepEqual([done.succeeded, done.results[1].length, done.results[2].number], [true, 2, 15n]);
+  const failed = await table.transaction({ when: [{ key: 'a', value: '1' }], otherwise: [{ get: 'a' }] });
+  deepEqual([failed.succeeded, String(failed.results[0].value)], [false, '15']);
+});
+
+test('scans of several pages', async () => {
+  const keys = Array.from({ length: 60 }, (_, i) => `s${10 + i}`);
+  await table.multiSet(keys.map((key) => [key, Buffer.alloc(100_000)]));
+  deepEqual((await keysOf(table.scan({ prefix: 's' }))).sort(), keys);
+  deepEqual(await keysOf(table.scan({ start: 's15', end: 't', ordered: true, limit: 50 })), keys.slice(5, 55));
+});
+
+test('Redis commands', async () => {
+  equal(await table.execute(['HSET', 'h', 'f', 1]), 1);
+  deepEqual(await table.execute(['HGETALL', 'h']), new Map([['f', Buffer.from('1')]]));
+  deepEqual(await table.execute(['HMGET', 'h', 'f', 'g']), [Buffer.from('1'), null]);
+  deepEqual([await table.execute(['SET', 'k', 'v']), await table.execute(['ZINCRBY', 'z', 1.5, 'm'])], ['OK', 1.5]);
+  await rejects(table.execute(['LPUSH', 'h', 'x']), aitta.RedisError);
+});
+
+test('a watch continues after a token', async () => {
+  const watch = await table.watch({ prefix: 'w' });
+  await table.set('w', '1');
+  equal(String((await first(watch)).value), '1');
+  await table.execute(['HSET', 'wh', 'f', 'v']);
+  const { collection } = await first(await table.watch({ prefix: 'w', token: watch.token }), ({ kind }) => kind === 'fields_changed');
+  deepEqual([collection.type, collection.command, String(collection.fields[0].value)], ['hash', 'hset', 'v']);
+});
+
+test('a stream that breaks within a log entry loses and repeats nothing', () => {
+  const events = [[0, 7, 'a'], [1, 2, 'c'], [0, 8, 'a'], [0, 8, 'a'], [0, 8, 'b']].map(([partition, index, key]) => ({ partition, index, key }));
+  const duplicates = new Duplicates();
+  ok(events.slice(0, 3).every((event) => duplicates.admit(event)));
+  duplicates.beginStream();
+  deepEqual(events.map((event) => duplicates.admit(event)), [false, false, false, true, true]);
+});
+
+test('a lock excludes others, and fences its holder', async () => {
+  const lease = await table.lock('lock', { leaseMs: 600_000 });
+  const write = async () => (await table.transaction({ when: [lease.ifHeld], then: [{ set: 'a', value: '' }] })).succeeded;
+  await rejects(table.lock('lock', { waitMs: 100 }), aitta.LockTimeoutError);
+  ok(lease.held && (await write()));
+  await lease[Symbol.asyncDispose]();
+  ok(!lease.held && !(await write()));
+  const second = await table.lock('lock', { leaseMs: 5000, waitMs: 60_000 });
+  ok(second.token > lease.token);
+  await table.delete('lock');
+  if (second.held) await once(second.signal, 'abort');
+  ok(second.signal.reason instanceof aitta.LockLostError);
+});
+
+test('elections', async () => {
+  const election = table.election('election');
+  const leaders = election.observe();
+  equal((await leaders.next()).value, null);
+  const lease = await election.campaign('ann', { leaseMs: 600_000 });
+  deepEqual([(await leaders.next()).value, await election.leader()], ['ann', 'ann']);
+  await lease.release();
+  equal((await leaders.next()).value, null);
+  await leaders.return();
+});
+
+test('a signal cancels a call, a watch, and the wait for a lock', async () => {
+  const lease = await table.lock('cancelled', { leaseMs: 600_000 });
+  const controller = new AbortController();
+  const { signal } = controller;
+  const watch = await table.watch({ key: 'idle', signal });
+  const calls = [first(watch), table.lock('cancelled', { leaseMs: 600_000, signal }), table.get('k', { signal })];
+  controller.abort();
+  await Promise.all(calls.map((call) => rejects(call, { name: 'AbortError' })));
+  await lease.release();
+  await (await table.lock('cancelled', { waitMs: 60_000 })).release();
+});
+
+test('closing releases locks and ends watches', async () => {
+  const other = await aitta.connect(NODE, SECURE);
+  const lease = await other.table().lock('closed', { leaseMs: 600_000 });
+  const closed = await other.table().watch({ key: 'idle' });
+  const reading = first(closed);
+  closed.close();
+  equal(await reading, undefined);
+  const ended = rejects(first(await other.table().watch({ key: 'idle' })), aitta.ClosedError);
+  await other.close();
+  await ended;
+  deepEqual([lease.held, await table.election('closed').leader()], [false, null]);
+});
+
+test('errors', async (t) => {
+  async function tableOf(endpoint, options) {
+    const other = await aitta.connect(endpoint, options);
+    t.after(() => other.close());
+    return other.table();
+  }
+  await rejects(client.table('missing').get('k'), { name: 'NotFoundError', reason: 'TABLE_NOT_FOUND' });
+  const reader = await tableOf(NODE, { ...SECURE, token: () => process.env.READER });
+  equal(await reader.get('k'), null);
+  await rejects(reader.set('k', 'v'), aitta.AccessDeniedError);
+  await rejects((await tableOf(NODE, { ...SECURE, serverName: 'other.test', timeoutMs: 500 })).get('k'), aitta.UnavailableError);
+  const dead = await tableOf(DEAD, { timeoutMs: 200 });
+  await rejects(dead.watch(), aitta.UnavailableError);
+  const unknown = await dead.increment('n').catch((error) => error);
+  ok(unknown instanceof aitta.OutcomeUnknownError);
+  equal(await table.increment('n', 1, { requestId: unknown.requestId }), 1n);
+});

@@ -1,0 +1,182 @@
+"""Each feature of the Python package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, WRITER and READER."""
+
+import asyncio
+import os
+import socket
+import unittest
+
+import aitta
+import aitta.aio
+from aitta import Condition, Event, ops
+from aitta._core import Duplicates
+
+NODE = "localhost:" + os.environ["PORT"]
+SECURE = {"tls": os.environ["CA"], "token": os.environ["WRITER"]}
+
+# A port that rejects connections, and that nobody else can take.
+unused = socket.socket()
+unused.bind(("127.0.0.1", 0))
+DEAD = "127.0.0.1:%d" % unused.getsockname()[1]
+
+
+class Blocking(unittest.TestCase):
+    def setUp(self):
+        self.client = self.enterContext(aitta.Client([DEAD, NODE], server_name="aitta.test", **SECURE))
+        self.table = self.client.table()
+        self.table.multi_delete([entry.key for entry in self.table.scan(keys_only=True)] + ["a"])
+
+    def test_keys(self):
+        table = self.table
+        self.assertIsNone(table.get("k"))
+        version = table.set("k", b"\xff", ttl=600, only_if=Condition(exists=False)).version
+        self.assertFalse(table.set("k", "other", only_if=Condition(exists=False)).applied)
+        self.assertEqual((table.get("k").value, table.get(b"k").version), (b"\xff", version))
+        self.assertTrue(1000 < table.get("k").remaining_millis <= 600_000)
+        self.assertTrue(table.persist("k"))
+        self.assertFalse(table.get("k").HasField("remaining_millis"))
+        self.assertTrue(table.expire("k", 600))
+        self.assertEqual(table.append("k", "ä"), 3)
+        self.assertFalse(table.delete("k", only_if=Condition(version=version)))
+        self.assertTrue(table.exists("k") and table.delete("k"))
+        self.assertFalse(self.client.table(consistency="eventual", max_staleness=5).exists("never"))
+
+    def test_a_repeated_request_id_is_applied_once(self):
+        self.assertEqual([self.table.increment("n", 2**60, request_id="python") for _ in range(2)], [2**60] * 2)
+
+    def test_a_value_above_four_mebibytes(self):
+        with self.table.watch(key="large") as watch:
+            self.table.set("large", bytes(5_000_000))
+            for found in self.table.get("large"), next(watch), next(self.table.scan(prefix="large")):
+                self.assertEqual(len(found.value), 5_000_000)
+
+    def test_batches(self):
+        self.assertEqual(len(self.table.multi_set({"a": "1", "b": b"2"}, ttl=600)), 2)
+        self.assertEqual([read and read.value for read in self.table.multi_get(["a", "x", "b"])], [b"1", None, b"2"])
+        self.table.execute("SADD", "set", "member")
+        with self.assertRaises(aitta.BatchError) as batch:
+            self.table.multi_get(["a", "set"])
+        self.assertEqual((batch.exception.results[0].value, batch.exception.results[1].reason), (b"1", "WRONG_TYPE"))
+        self.assertEqual(self.table.multi_delete(["a", "x"]), [True, False])
+
+    def test_transactions(self):
+        then = [ops.set("a", "1", ttl=600), ops.append("a", "0"), ops.increment("a", 5), ops.persist("a")]
+        done = self.table.transaction(when=[ops.absent("a")], then=[*then, ops.expire("a", 600), ops.delete("b")])
+        self.assertEqual((done.succeeded, done.results[1].length, done.results[2].number), (True, 2, 15))
+        self.assertTrue(self.table.transaction(when=[ops.exists("a"), ops.has_version("a", done.version)], then=[ops.get("a")]).succeeded)
+        failed = self.table.transaction(when=[ops.has_value("a", "1")], otherwise=[ops.get("a")])
+        self.assertEqual((failed.succeeded, failed.results[0].value), (False, b"15"))
+
+    def test_scans_of_several_pages(self):
+        keys = [b"s%02d" % i for i in range(60)]
+        self.table.multi_set({key: bytes(100_000) for key in keys})
+        self.assertCountEqual([entry.key for entry in self.table.scan(prefix="s")], keys)
+        self.assertEqual([entry.key for entry in self.table.scan(start="s05", end="t", ordered=True, limit=50)], keys[5:55])
+
+    def test_redis_commands(self):
+        execute = self.table.execute
+        self.assertEqual([execute("HSET", "h", "f", 1), execute("HGETALL", "h"), execute("HMGET", "h", "f", "g")], [1, {b"f": b"1"}, [b"1", None]])
+        self.assertEqual([execute("SET", "k", b"v"), execute("ZINCRBY", "z", 1.5, "m")], ["OK", 1.5])
+        self.assertRaisesRegex(aitta.RedisError, "WRONGTYPE", execute, "LPUSH", "h", "x")
+
+    def test_a_watch_continues_after_a_token(self):
+        with self.table.watch(prefix="w") as watch:
+            self.table.set("w", "1")
+            self.assertEqual(next(watch).value, b"1")
+        self.assertEqual(list(watch), [])
+        self.table.delete("w")
+        with self.table.watch(prefix="w", token=watch.token) as resumed:
+            self.assertEqual(next(event for event in resumed if event.kind == Event.KIND_DELETE).key, b"w")
+
+    def test_a_stream_that_breaks_within_a_log_entry_loses_and_repeats_nothing(self):
+        events = [Event(partition=p, index=i, key=k) for p, i, k in [(0, 7, b"a"), (1, 2, b"c"), (0, 8, b"a"), (0, 8, b"a"), (0, 8, b"b")]]
+        duplicates = Duplicates()
+        self.assertTrue(all(duplicates.admit(event) for event in events[:3]))
+        duplicates.begin_stream()
+        self.assertEqual([duplicates.admit(event) for event in events], [False, False, False, True, True])
+
+    def test_a_lock_excludes_others_and_fences_its_holder(self):
+        with self.table.lock("lock", lease=600) as first:
+            with self.assertRaises(aitta.LockTimeoutError), self.table.lock("lock", wait=0.1):
+                pass
+            self.assertTrue(first.held and self.table.transaction(when=[first.if_held], then=[ops.set("a", "")]).succeeded)
+        self.assertFalse(first.held or self.table.transaction(when=[first.if_held], then=[ops.set("a", "")]).succeeded)
+        with self.table.lock("lock", lease=5, wait=0) as second:
+            self.assertGreater(second.token, first.token)
+            self.table.delete("lock")
+            self.assertTrue(second.lost.wait(60))
+
+    def test_elections(self):
+        election = self.table.election("election")
+        leaders = election.observe()
+        self.assertIsNone(next(leaders))
+        with election.campaign("ann", lease=600):
+            self.assertEqual((next(leaders), election.leader()), ("ann", "ann"))
+        self.assertIsNone(next(leaders))
+        leaders.close()
+
+    def test_closing_releases_locks_and_ends_watches(self):
+        client = aitta.Client(NODE, **SECURE)
+        with client.table().lock("closed", lease=600) as lease, client.table().watch(key="idle") as watch:
+            client.close()
+            self.assertFalse(lease.held)
+            self.assertRaises(aitta.ClosedError, next, watch)
+        self.assertIsNone(self.table.election("closed").leader())
+
+    def test_errors(self):
+        self.assertRaises(aitta.NotFoundError, self.client.table("missing").get, "k")
+        with aitta.Client(NODE, tls=os.environ["CA"], token=lambda: os.environ["READER"]) as reader:
+            self.assertIsNone(reader.table().get("k"))
+            self.assertRaisesRegex(aitta.AccessDeniedError, "PERMISSION_DENIED", reader.table().set, "k", "v")
+        with aitta.Client(NODE, server_name="other.test", timeout=0.5, **SECURE) as misled:
+            self.assertRaises(aitta.UnavailableError, misled.table().get, "k")
+        with aitta.Client(DEAD, timeout=0.2) as client:
+            with self.assertRaises(aitta.UnavailableError), client.table().watch():
+                pass
+            with self.assertRaises(aitta.OutcomeUnknownError) as unknown:
+                client.table().increment("n")
+        self.assertEqual(self.table.increment("n", request_id=unknown.exception.request_id), 1)
+
+
+class Asyncio(unittest.IsolatedAsyncioTestCase):
+    """The blocking client is derived from this one, so these tests cover only what differs."""
+
+    async def asyncSetUp(self):
+        self.client = await self.enterAsyncContext(aitta.aio.Client(NODE, **SECURE))
+        self.table = self.client.table()
+
+    async def test_concurrent_writes_and_errors(self):
+        self.assertCountEqual(await asyncio.gather(*[self.table.increment("aio") for _ in range(50)]), range(1, 51))
+        with self.assertRaises(aitta.NotFoundError):
+            await self.client.table("missing").get("k")
+
+    async def test_a_cancelled_task_leaves_no_lock(self):
+        entered = asyncio.Event()
+
+        async def hold():
+            async with self.table.lock("cancelled", lease=600):
+                entered.set()
+                await asyncio.Future()
+
+        tasks = [asyncio.create_task(hold()) for _ in range(3)]
+        await entered.wait()
+        for task in tasks:
+            task.cancel()
+        for result in await asyncio.gather(*tasks, return_exceptions=True):
+            self.assertIsInstance(result, asyncio.CancelledError)
+        async with self.table.lock("cancelled", wait=60) as lease:
+            self.assertTrue(lease.held)
+
+    async def test_a_watch_survives_a_cancelled_read_and_ends_with_its_client(self):
+        async with self.table.watch(key="slow") as watch:
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(anext(watch), 0.1)
+            await self.table.set("slow", "1")
+            self.assertEqual((await anext(watch)).value, b"1")
+            reading = asyncio.ensure_future(anext(watch))
+            await asyncio.sleep(0)
+            await self.client.close()
+            with self.assertRaises(aitta.ClosedError):
+                await reading
+
+
+unittest.main()

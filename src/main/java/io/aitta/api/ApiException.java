@@ -36,6 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class ApiException extends RuntimeException {
     static final String DOMAIN = "aitta.io";
     private static final long serialVersionUID = 1L;
+    private static final int RETRY_UNKNOWN_MILLIS = 100;
     private static final Logger LOG = LoggerFactory.getLogger(ApiException.class);
 
     private final Code code;
@@ -142,6 +143,20 @@ public final class ApiException extends RuntimeException {
     public static ApiException outcomeUnknown(String message, boolean deadlinePassed) {
         Code code = deadlinePassed ? Code.DEADLINE_EXCEEDED : Code.UNKNOWN;
         return new ApiException(code, ErrorReason.OUTCOME_UNKNOWN, message, Optional.empty(), 0, Map.of());
+    }
+
+    /** This error for a request that may be sent again: an unknown outcome gets the status that makes gRPC clients retry. */
+    public ApiException ofRepeatableRequest() {
+        return code == Code.UNKNOWN ? unavailable() : this;
+    }
+
+    /** This error for a stream whose own deadline has not passed, but only that of a request which the node made for it. */
+    public ApiException ofOwnDeadline() {
+        return code == Code.DEADLINE_EXCEEDED ? unavailable() : this;
+    }
+
+    private ApiException unavailable() {
+        return new ApiException(Code.UNAVAILABLE, reason, message, field, RETRY_UNKNOWN_MILLIS, metadata);
     }
 
     public boolean isOutcomeUnknown() {

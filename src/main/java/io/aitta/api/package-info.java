@@ -1,7 +1,7 @@
 /**
  * What all client ports share: errors, deadlines, admission control, the memory budget, request metrics and logs, and
  * the routing table. The ports are {@code grpc} and {@code http}; the services behind them are {@code keys},
- * {@code scan}, {@code watch} and {@code admin}. The Redis port is in {@code redis.port}, above this package.
+ * {@code scan}, {@code watch}, {@code locks} and {@code admin}. The Redis port is in {@code redis.port}, above this package.
  *
  * <p>Start reading at {@link io.aitta.api.AdmissionControl} and {@link io.aitta.api.ApiException}.
  *

@@ -25,6 +25,8 @@ public enum Feature {
     /** FT._SEAL names the topology epoch of its split, so that the seal ends if that split never begins. */
     SPLIT_SEAL_EPOCHS(6),
 
+    /** Writes with a request id, and the rows that remember their outcomes. */
+    REQUEST_IDS(6),
     /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
     SUPERVISED_LOADS(6);
 

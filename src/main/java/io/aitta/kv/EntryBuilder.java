@@ -266,6 +266,9 @@ public final class EntryBuilder {
     void addRun(LoadedRun run) {
         effects.setRun(run.getRows());
         outcomeBytes += run.getRows().size();
+        if (run.hasRequestWindows()) {
+            effects.setRequestWindows(run.getRequestWindows());
+        }
         if (run.getHasCollections()) {
             keys.expectCollections();
         }

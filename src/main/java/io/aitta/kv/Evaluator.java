@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import io.aitta.proto.record.v1.RequestWindows;
+import io.aitta.kv.rows.RequestRows;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapShare;
@@ -167,6 +169,7 @@ public final class Evaluator {
     private final PartitionLoad load;
 
     private LogTail tail;
+    private RequestWindows requestWindows;
     private Optional<String> growthRejection = Optional.empty();
 
     private LongPredicate isFirstSplitWithdrawn = epoch -> false;
@@ -182,6 +185,7 @@ public final class Evaluator {
         this.settings = settings;
         var heap = settings.heap();
         tail = LogTail.of(applied, settings.recoveryEpoch());
+        requestWindows = applied.getRequestWindows();
         clock = new LogClock(applied.getTimestampMillis());
         removals = settings.removals().begin(tail.revision());
         pending = new PendingEntries(heap.pool(HeapShare.UNCOMMITTED));
@@ -259,6 +263,7 @@ public final class Evaluator {
         var keys = WriteView.ofEntry(
                 rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
         keys.respect(locks.locked());
+        keys.continueRequests(requestWindows);
         keys.withdrawFirstSplits(isFirstSplitWithdrawn);
         var runner = new OperationRunner(
                 settings.commands(),
@@ -300,6 +305,7 @@ public final class Evaluator {
     /** Completes an entry, which becomes pending, and returns its data. */
     private byte[] finish(EntryBuilder entry) {
         tail = entry.build(sessions, clock.millis()).tail();
+        requestWindows = RequestRows.after(requestWindows, entry.effects());
         expiryDebt.incur(entry.changes());
         var added = entry.toPending();
         pending.add(added);

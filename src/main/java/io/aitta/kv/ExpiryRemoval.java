@@ -12,7 +12,7 @@ import java.util.List;
 /**
  * The operation that removes expired keys, and expired fields of hashes, in the order of the expiry index. They read as
  * missing already, so the work is optional: the operation stops early when its budget is used up or a row is not in
- * memory, and keeps what it has done until then.
+ * memory, and keeps what it has done until then. It also forgets the request ids that have expired.
  */
 final class ExpiryRemoval {
     private ExpiryRemoval() {}
@@ -43,6 +43,7 @@ final class ExpiryRemoval {
                 break;
             }
         }
+        keys.forgetOldRequests();
         return RemoveExpiredOutcome.newBuilder()
                 .setRemoved(removed)
                 .setLookedAt(lookedAt)

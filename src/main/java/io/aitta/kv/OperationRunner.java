@@ -136,6 +136,20 @@ final class OperationRunner {
     }
 
     private Outcome outcomeOf(Operation operation) throws Rejected {
+        if (!operation.hasRequestId()) {
+            return execute(operation);
+        }
+        var request = new RememberedRequests(operation, commands, keys);
+        var known = request.find();
+        if (known.isPresent()) {
+            return known.get();
+        }
+        var outcome = execute(operation);
+        request.remember(outcome);
+        return outcome;
+    }
+
+    private Outcome execute(Operation operation) throws Rejected {
         if (rejectsGrowth && Operations.adds(operation, commands)) {
             keys.requireDiskSpace();
         }

@@ -107,11 +107,11 @@ public final class Operations {
 
     /**
      * Whether an encoded operation adds data, and so may be rejected for a full disk without being evaluated. False for
-     * a blocking command, because an earlier attempt may already have been served.
+     * a blocking command or an operation with a request id, because an earlier attempt may already have an outcome.
      */
     public static boolean adds(byte[] encoded, CommandTable commands) {
         return OperationType.decode(encoded, commands)
-                .filter(operation -> !operation.hasWait() && adds(operation, commands))
+                .filter(operation -> !operation.hasWait() && !operation.hasRequestId() && adds(operation, commands))
                 .isPresent();
     }
 

@@ -147,6 +147,9 @@ public record Trials(
 
     private static void write(Operation operation, CommandTable commands, WriteView keys) throws Rejected {
         keys.begin(Operations.maxBytes(operation));
+        if (operation.hasRequestId()) {
+            new RememberedRequests(operation, commands, keys).touch();
+        }
         keys.run(operation, commands, Outcome.newBuilder());
     }
 

@@ -2,6 +2,9 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.proto.record.v1.SnapshotRow;
+import io.aitta.proto.record.v1.RequestWindows;
+import io.aitta.kv.rows.RequestRows;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -94,6 +97,12 @@ final class WriteView extends KeySpace {
 
     private LongPredicate isFirstSplitWithdrawn = epoch -> false;
 
+    /** The windows that may have {@link RequestRows} before this entry. A coordinator does not know them. */
+    private RequestWindows requestWindows = RequestWindows.getDefaultInstance();
+
+    /** False only if there are no {@link RequestRows}. Deleting all keys then takes only one range tombstone. */
+    private boolean mayHoldRequests;
+
     private WriteView(
             MeteredRows rows,
             LogTail before,
@@ -111,6 +120,7 @@ final class WriteView extends KeySpace {
         this.lockedPartitions = lockedPartitions;
         writes = new WriteSet(before, history);
         mayHoldCollections = before.mayHoldCollections();
+        mayHoldRequests = lockedPartitions != null;
     }
 
     /**
@@ -436,6 +446,7 @@ final class WriteView extends KeySpace {
     public void deleteRange(KeySpan span) {
         long newestVersion = writes.hasWritten() ? version() : revision();
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
+        change.setKeepsRequests(mayHoldRequests && span.equals(KeySpan.ALL));
         add(RangeDeletion.plan(change, slots(), rows()).setDropsAllFields(mayHoldCollections));
         noteRangeRemoval(change, newestVersion);
     }
@@ -472,6 +483,30 @@ final class WriteView extends KeySpace {
         return subscribers.applyAsInt(message);
     }
 
+    // ---- request ids -------------------------------------------------------------------------------------------
+
+    void continueRequests(RequestWindows before) {
+        requestWindows = before;
+        mayHoldRequests = !RequestRows.isEmpty(before);
+    }
+
+    /** Writes one of the {@link RequestRows}. This does not count as a write. */
+    void putRequest(ByteString firstKey, SnapshotRow.Builder row) {
+        mayHoldRequests = true;
+        log(Change.newBuilder().setKey(firstKey).setRequest(row).build());
+    }
+
+    /** Deletes the windows of {@link RequestRows} in which no retry is looked up any more, if there are any. */
+    void forgetOldRequests() {
+        if (RequestRows.dueMillis(requestWindows).orElse(Long.MAX_VALUE) <= clockMillis()
+                && !rows().locked().isAll()) {
+            log(Change.newBuilder()
+                    .setForgetsRequestsBefore(RequestRows.windowOf(clockMillis()) - 1)
+                    .setSlots(SlotRanges.encode(slots()))
+                    .build());
+        }
+    }
+
     // ---- transactions across partitions ------------------------------------------------------------------------
 
     /** Sets the keys that the following operations must not touch. */
@@ -491,6 +526,7 @@ final class WriteView extends KeySpace {
         for (var change : changes) {
             writes.raiseRevision(change.getVersion());
             mayHoldCollections |= change.getFieldCount() > 0;
+            mayHoldRequests |= change.hasRequest();
             rows().writeCommitted(change, CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
             writes.addCommitted(change);
             switch (change.getKind()) {

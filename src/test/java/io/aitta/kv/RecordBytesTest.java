@@ -147,7 +147,7 @@ class RecordBytesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.LOAD_RECORD_VERSION + 1})
+    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.REQUESTS_RECORD_VERSION + 1})
     void anEntryOfAnotherVersionIsNotApplied(int version) {
         var entry = Effects.newBuilder().setRecordVersion(version).build().toByteArray();
 

@@ -2,6 +2,10 @@ package io.aitta.api.grpc;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.locks.LockService;
+import io.aitta.proto.v1.Locking;
+import io.aitta.proto.v1.LockProto;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
@@ -52,13 +56,14 @@ import org.apache.pekko.stream.SharedKillSwitch;
 import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
 
 /**
- * The node's gRPC port: HTTP/2, with or without TLS. It serves Kv, Admin, Backup and Loads, the standard health service, and
+ * The node's gRPC port: HTTP/2, with or without TLS. It serves Kv, Locking, Admin, Backup and Loads, the standard health service, and
  * server reflection. The settings of the HTTP server are in aitta-grpc.conf.
  */
 public final class GrpcServer {
     /** The services exposed on this port. */
     private static final List<ServiceDescriptor> SERVICES = Stream.of(
                     KvProto.getDescriptor(),
+                    LockProto.getDescriptor(),
                     AdminProto.getDescriptor(),
                     BackupProto.getDescriptor(),
                     LoadProto.getDescriptor(),
@@ -140,7 +145,13 @@ public final class GrpcServer {
                 services.collections(),
                 services.routing(),
                 admission.limits());
-        var rpcs = bind(services, kv, recorder);
+        var locks = new LockService(
+                kv,
+                services.changes(),
+                services.routing(),
+                new RequestValidator(admission.limits()),
+                system.executionContext());
+        var rpcs = bind(services, kv, locks, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, live, recorder);
         var served = rpcs.stream()
                 .filter(rpc -> SERVICES.contains(rpc.method.getService()))
@@ -160,7 +171,7 @@ public final class GrpcServer {
         });
     }
 
-    private static List<Rpc> bind(Services services, Function<Call, KvService> kv, RequestRecorder recorder) {
+    private static List<Rpc> bind(Services services, Function<Call, KvService> kv, LockService locks, RequestRecorder recorder) {
         Function<Call, Backup> backup = call -> new BackupService(
                 services.partitions(), services.commands(), services.collections(), services.routing(), call);
         var health = new HealthService(
@@ -168,6 +179,7 @@ public final class GrpcServer {
                 SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()));
         return Stream.of(
                         Rpc.allOf(KvProto.getDescriptor(), Kv.class, kv, recorder),
+                        Rpc.allOf(LockProto.getDescriptor(), Locking.class, locks::forCall, recorder),
                         Rpc.allOf(AdminProto.getDescriptor(), Admin.class, services.admin(), recorder),
                         Rpc.allOf(BackupProto.getDescriptor(), Backup.class, backup, recorder),
                         Rpc.allOf(LoadProto.getDescriptor(), Loads.class, services.loads(), recorder),

@@ -1,5 +1,6 @@
 package io.aitta.api.grpc;
 
+import io.aitta.proto.v1.RequestHeader;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -114,11 +115,26 @@ record KvService(
     }
 
     /** Runs a request that waits out the switch of a load. */
-    private <R> CompletionStage<R> read(String table, Supplier<CompletionStage<R>> attempt) {
+    private <R> CompletionStage<R> acrossSwitch(String table, Supplier<CompletionStage<R>> attempt) {
         var planned = routing.now().find(table);
         return planned == null
                 ? attempt.get()
                 : routing.acrossSwitch(planned, call.deadlineNanos(), routes -> attempt.get());
+    }
+
+    private <R> CompletionStage<R> read(String table, Supplier<CompletionStage<R>> attempt) {
+        return repeatable(acrossSwitch(table, attempt));
+    }
+
+    private <R> CompletionStage<R> write(String table, RequestHeader header, Supplier<CompletionStage<R>> attempt) {
+        var response = write(table, attempt);
+        return header.getRequestId().isEmpty() ? response : repeatable(response);
+    }
+
+    private static <R> CompletionStage<R> repeatable(CompletionStage<R> response) {
+        return response.exceptionally(failure -> {
+            throw ApiException.of(failure).ofRepeatableRequest();
+        });
     }
 
     /** A write of a streaming session is not repeated, because later writes would overtake it. Its client retries it. */
@@ -128,7 +144,7 @@ record KvService(
             return attempt.get();
         }
         return routing.isSwitching(planned) && Routing.hasTimeForSwitch(call.deadlineNanos())
-                ? routing.awaitSwitch(planned, call.deadlineNanos()).thenCompose(due -> read(table, attempt))
+                ? routing.awaitSwitch(planned, call.deadlineNanos()).thenCompose(due -> acrossSwitch(table, attempt))
                 : routing.acrossSwitch(planned, call.deadlineNanos(), routes -> attempt.get());
     }
 
@@ -155,6 +171,36 @@ record KvService(
         });
     }
 
+    /** With a request id, the whole call fails if a retry may help some key, because gRPC retries only by the call's status. */
+    private <R> CompletionStage<R> writeBatch(
+            String table, RequestHeader header, Supplier<CompletionStage<R>> attempt, Function<R, List<KeyError>> errors) {
+        var done = batch(table, false, attempt, errors);
+        return header.getRequestId().isEmpty()
+                ? done
+                : done.thenApply(response -> {
+                    requireFinal(errors.apply(response));
+                    return response;
+                });
+    }
+
+    private void requireFinal(List<KeyError> errors) {
+        List<KeyError> open = errors.stream()
+                .filter(error -> error.getKind() == KeyError.Kind.KIND_UNAVAILABLE
+                        || error.getKind() == KeyError.Kind.KIND_OUTCOME_UNKNOWN)
+                .toList();
+        if (open.isEmpty()) {
+            return;
+        }
+        KeyError first = open.get(0);
+        if (open.size() == errors.size()
+                && open.stream().allMatch(error -> error.getKind() == KeyError.Kind.KIND_UNAVAILABLE)) {
+            throw ApiException.of(ErrorReason.valueOf(first.getReason()), first.getMessage());
+        }
+        String message = open.size() + " of " + errors.size() + " keys may not be written; send the same request again. "
+                + first.getReason() + ": " + first.getMessage();
+        throw ApiException.outcomeUnknown(message, call.isExpired()).ofRepeatableRequest();
+    }
+
     @Override
     public CompletionStage<GetResponse> get(GetRequest request) {
         return read(request.getTable(), () -> reads.get(request).send(partitions, call));
@@ -172,37 +218,37 @@ record KvService(
 
     @Override
     public CompletionStage<SetResponse> set(SetRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<SetFieldsResponse> setFields(SetFieldsRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<DeleteResponse> delete(DeleteRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<AppendResponse> append(AppendRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<IncrementResponse> increment(IncrementRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<ExpireResponse> expire(ExpireRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<PersistResponse> persist(PersistRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
@@ -216,32 +262,32 @@ record KvService(
 
     @Override
     public CompletionStage<MultiSetResponse> multiSet(MultiSetRequest request) {
-        return batch(
+        return writeBatch(
                 request.getTable(),
-                false,
+                request.getHeader(),
                 () -> batches.multiSet(request, call),
                 response -> Lists.transform(response.getWritesList(), KeyWrite::getError));
     }
 
     @Override
     public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request) {
-        return batch(
+        return writeBatch(
                 request.getTable(),
-                false,
+                request.getHeader(),
                 () -> batches.multiDelete(request, call),
                 response -> Lists.transform(response.getDeletesList(), KeyDelete::getError));
     }
 
     @Override
     public CompletionStage<TransactionResponse> transaction(TransactionRequest request) {
-        return write(request.getTable(), () -> writes.send(request, call));
+        return write(request.getTable(), request.getHeader(), () -> writes.send(request, call));
     }
 
     @Override
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request) {
         Supplier<CompletionStage<ExecuteResponse>> attempt = () -> commands.execute(request, call);
         return commands.roleFor(request) != Role.READ_ONLY
-                ? write(request.getTable(), attempt)
+                ? write(request.getTable(), request.getHeader(), attempt)
                 : read(request.getTable(), attempt);
     }
 
@@ -257,12 +303,12 @@ record KvService(
 
     @Override
     public CompletionStage<DeleteRangeResponse> deleteRange(DeleteRangeRequest request) {
-        return write(request.getTable(), () -> ranges.deleteRange(request, call));
+        return write(request.getTable(), request.getHeader(), () -> ranges.deleteRange(request, call));
     }
 
     @Override
     public CompletionStage<FlushResponse> flush(FlushRequest request) {
-        return write(request.getTable(), () -> ranges.flush(request, call));
+        return write(request.getTable(), request.getHeader(), () -> ranges.flush(request, call));
     }
 
     @Override

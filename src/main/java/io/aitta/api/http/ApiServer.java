@@ -1,5 +1,7 @@
 package io.aitta.api.http;
 
+import io.aitta.proto.v1.RequestHeader;
+import com.google.common.base.CharMatcher;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
@@ -225,7 +227,7 @@ final class ApiServer {
         var memory = upload.reserve();
         memory.add(Math.min(request.entity().getContentLengthOption().orElse(maxBytes), maxBytes));
         return bodies.read(request, maxBytes, timeout, codec.bodyTooLarge(), upload.evicted())
-                .thenApply(body -> codec.request(body, memory))
+                .thenApply(body -> withIdempotencyKey(codec.request(body, memory), request))
                 .thenCompose(message -> {
                     context.addBytes(message.getSerializedSize());
                     return found.route.respond(message, new Call(deadlineNanos(timeout), context));
@@ -254,6 +256,24 @@ final class ApiServer {
                     recorder.done(context);
                     return new Responded(response, Optional.empty(), "done");
                 });
+    }
+
+    /** Makes the header Idempotency-Key the request id. Its quotes, which the IETF's draft requires, are optional. */
+    private static Message withIdempotencyKey(Message message, HttpRequest request) {
+        var given = request.getHeader(KeyCodec.IDEMPOTENCY_KEY.name());
+        if (given.isEmpty()) {
+            return message;
+        }
+        String id = CharMatcher.is('"').trimFrom(given.get().value());
+        if (id.isEmpty()) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_REQUEST_ID,
+                    KeyCodec.IDEMPOTENCY_KEY.name(),
+                    "Idempotency-Key must be " + KeyCodec.IDEMPOTENCY_KEY.description());
+        }
+        var field = message.getDescriptorForType().findFieldByName("header");
+        var header = RequestHeader.newBuilder().mergeFrom((Message) message.getField(field));
+        return message.toBuilder().setField(field, header.setRequestId(id).build()).build();
     }
 
     private RequestContext context(Found found, HttpRequest request) {

@@ -53,6 +53,8 @@ final class KeyCodec implements DataCodec {
     private static final Parameter CONSISTENCY = new Parameter("query", "consistency", "strong or eventual");
     private static final Parameter MAX_STALENESS =
             new Parameter("query", "max_staleness_millis", "a number of milliseconds above zero");
+    static final Parameter IDEMPOTENCY_KEY = new Parameter(
+            "header", "Idempotency-Key", "a unique text, such as a random UUID, with which a retry gets the first outcome");
     private static final Parameter IF_MATCH =
             new Parameter("header", "If-Match", "one version, such as \"7\", or * for any");
     private static final Parameter IF_NONE_MATCH =
@@ -116,8 +118,8 @@ final class KeyCodec implements DataCodec {
     static List<Parameter> parameters(Method method) {
         return switch (method) {
             case GET -> List.of(CONSISTENCY, MAX_STALENESS, IF_MATCH, IF_NONE_MATCH);
-            case PUT -> List.of(TTL, IF_MATCH, IF_NONE_MATCH);
-            default -> List.of(IF_MATCH, IF_NONE_MATCH);
+            case PUT -> List.of(TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
+            default -> List.of(IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
         };
     }
 

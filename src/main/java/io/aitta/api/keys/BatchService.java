@@ -2,6 +2,8 @@ package io.aitta.api.keys;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Multiset;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
@@ -85,13 +87,14 @@ public record BatchService(
         }
         var writes = new ArrayList<Write>();
         var places = new HashMap<ByteString, Integer>();
+        var id = IdempotencyKey.of(request, request.getHeader(), table, call);
         for (int i = 0; i < request.getEntriesCount(); i++) {
             KeyValue entry = request.getEntries(i);
             if (requireNonNull(last.get(entry.getKey())) != i) {
                 continue;
             }
             places.put(entry.getKey(), places.size());
-            writes.add(table.write(entry.getKey(), operation(request, i, table)));
+            writes.add(table.write(entry.getKey(), id.addTo(operation(request, i, table), entry.getKey(), 0)));
         }
         return partitions
                 .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())
@@ -122,9 +125,12 @@ public record BatchService(
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         checkKeys(request.getKeysList());
         var writes = new ArrayList<Write>();
+        var id = IdempotencyKey.of(request, request.getHeader(), table, call);
+        Multiset<ByteString> earlier = HashMultiset.create();
         for (int i = 0; i < request.getKeysCount(); i++) {
             ByteString key = request.getKeys(i);
-            writes.add(table.write(key, Operations.delete(key, RequestValidator.stamp(request.getHeader(), i))));
+            byte[] delete = Operations.delete(key, RequestValidator.stamp(request.getHeader(), i));
+            writes.add(table.write(key, id.addTo(delete, key, earlier.add(key, 1))));
         }
         return partitions
                 .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())

@@ -129,13 +129,13 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /**
-     * Returns the acknowledgement level of a write. A write in a write session always uses QUORUM, even if it asks for
-     * FAST: the partition may reject the session, and a FAST acknowledgement would hide that from the client.
+     * Returns the acknowledgement level of a write. A write with a session or a request id always uses QUORUM, even if it
+     * asks for FAST: the partition may reject either, and a FAST acknowledgement would hide that from the client.
      */
     public Acknowledgement acknowledgement(RequestHeader header) {
         return switch (header.getAcknowledgement()) {
             case ACKNOWLEDGEMENT_UNSPECIFIED, ACKNOWLEDGEMENT_QUORUM -> Acknowledgement.QUORUM;
-            case ACKNOWLEDGEMENT_FAST -> header.hasSession() ? Acknowledgement.QUORUM : Acknowledgement.FAST;
+            case ACKNOWLEDGEMENT_FAST -> header.hasSession() || !header.getRequestId().isEmpty() ? Acknowledgement.QUORUM : Acknowledgement.FAST;
             case UNRECOGNIZED ->
                 throw ApiException.inField(
                         ErrorReason.BAD_ACKNOWLEDGEMENT,

@@ -33,8 +33,12 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var header = write.header(request);
         TableRoutes table = validator.writable(write.table(request), header, routing.now());
         write.check(request, new Checks(validator, table));
-        var slots = KeySlots.of(write.keys(request));
+        var keys = write.keys(request);
+        var slots = KeySlots.of(keys);
         var operation = write.operation(request).setTable(validator.settings(table));
+        if (!Operations.onlyReads(operation)) {
+            IdempotencyKey.of(request, header, table, call).addTo(operation, keys.get(0));
+        }
         var target = new Target(routing, table, slots, header.getEpoch());
         byte[] encoded = validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)));
         var acknowledgement = validator.acknowledgement(header);

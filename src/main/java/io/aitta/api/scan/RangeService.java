@@ -1,5 +1,8 @@
 package io.aitta.api.scan;
 
+import io.aitta.api.keys.IdempotencyKey;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
@@ -49,14 +52,14 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
                             .setHeader(routing.now().header(positions))
                             .build());
         }
-        return remove(part.span(), table, request.getHeader(), call)
+        return remove(part.span(), table, request, request.getHeader(), call)
                 .thenApply(header ->
                         DeleteRangeResponse.newBuilder().setHeader(header).build());
     }
 
     public CompletionStage<FlushResponse> flush(FlushRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-        return remove(KeySpan.ALL, table, request.getHeader(), call)
+        return remove(KeySpan.ALL, table, request, request.getHeader(), call)
                 .thenApply(
                         header -> FlushResponse.newBuilder().setHeader(header).build());
     }
@@ -148,11 +151,13 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         }
     }
 
-    private CompletionStage<ResponseHeader> remove(KeySpan span, TableRoutes table, RequestHeader header, Call call) {
+    private CompletionStage<ResponseHeader> remove(KeySpan span, TableRoutes table, Message request, RequestHeader header, Call call) {
         var acknowledgement = checks.acknowledgement(header);
         // All partitions get the same write session stamp. If a partition splits before a retry, the new partition then
         // recognizes the retry as a duplicate of what its parent has already applied.
-        var writes = table.writeAll(span.slots(), Operations.deleteRange(span, RequestValidator.stamp(header, 0)));
+        byte[] operation = Operations.deleteRange(span, RequestValidator.stamp(header, 0));
+        var id = IdempotencyKey.of(request, header, table, call);
+        var writes = table.writeAll(span.slots(), id.addTo(operation, ByteString.EMPTY, 0));
         return partitions
                 .writeAll(call.inOrder(writes), acknowledgement, call.deadlineNanos())
                 .thenApply(done -> {
@@ -209,6 +214,10 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
      * runs again in the partitions that have finished.
      */
     private static String advice(ApiException error) {
+        if (error.reason() == ErrorReason.REQUEST_ID_REUSED) {
+            return "a retry with this request id cannot remove the rest; send the request with a new id, which also removes"
+                    + " keys written in the meantime";
+        }
         if (error.reason() == ErrorReason.SESSION_REUSED) {
             return "a retry with this sequence cannot remove the rest; send the request with an unused sequence, which"
                     + " also removes keys written in the meantime";

@@ -123,7 +123,8 @@ final class LockSet {
 
     /** Needs the lock that covers a row. */
     boolean needLockOf(byte[] rowKey) {
-        return isAllLocked || ownerOf(rowKey).map(this::needKey).orElseGet(this::needAll);
+        // The row of a request id is covered by the lock of the request's first key, which the operation has declared.
+        return isAllLocked || RowLayout.typeOf(rowKey) == RowLayout.REQUEST && grant != null || ownerOf(rowKey).map(this::needKey).orElseGet(this::needAll);
     }
 
     /** Needs the lock that covers the rows from {@code from} (inclusive) to {@code to} (exclusive). */

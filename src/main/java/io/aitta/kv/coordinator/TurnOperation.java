@@ -71,6 +71,9 @@ record TurnOperation(
         for (var watched : operation.getRedis().getWatchedList()) {
             isMet &= rows.needWatch(watched);
         }
+        if (operation.hasRequestId()) {
+            isMet &= rows.needKey(firstKey());
+        }
         if (session != null) {
             isMet &= rows.needSession(firstKey(), session);
         }

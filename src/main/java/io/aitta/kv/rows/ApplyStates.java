@@ -49,6 +49,12 @@ public final class ApplyStates {
                             .toList()));
         }
         advanceLoad(state, effects);
+        var windows = RequestRows.after(state.getRequestWindows(), effects);
+        if (RequestRows.isEmpty(windows)) {
+            state.clearRequestWindows();
+        } else {
+            state.setRequestWindows(windows);
+        }
         if (effects.hasSplit()) {
             var owned = SlotRanges.of(state);
             var departing = SlotRanges.decode(effects.getSplit().getSlots());

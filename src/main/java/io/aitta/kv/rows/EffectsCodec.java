@@ -27,6 +27,9 @@ public final class EffectsCodec {
     /** The version of an entry with a step of a load, a seal, or a superseded change. */
     public static final int LOAD_RECORD_VERSION = 10;
 
+    /** The version of an entry that writes or deletes {@link RequestRows}. */
+    public static final int REQUESTS_RECORD_VERSION = 11;
+
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
@@ -35,22 +38,31 @@ public final class EffectsCodec {
 
     /** Completes the effects of an entry with the lowest record version that has all their fields. */
     public static Effects withRecordVersion(Effects.Builder effects) {
-        if (effects.hasLoad() || effects.hasSeal()) {
-            return effects.setRecordVersion(LOAD_RECORD_VERSION).build();
-        }
         int version = RECORD_VERSION;
-        boolean changesIndex = false;
-        for (var change : effects.getChangesList()) {
-            if (change.getIsSuperseded()) {
-                return effects.setRecordVersion(LOAD_RECORD_VERSION).build();
-            }
-            changesIndex |= change.hasIndex();
-            if (!change.getPackedRows().isEmpty() || change.getUnpackedFieldsCount() > 0) {
-                version = PACKED_RECORD_VERSION;
-            }
+        if (effects.hasRequestWindows()) {
+            version = REQUESTS_RECORD_VERSION;
+        } else if (effects.hasLoad() || effects.hasSeal()) {
+            version = LOAD_RECORD_VERSION;
+        } else if (effects.hasLocks()) {
+            version = LOCKS_RECORD_VERSION;
         }
-        return effects.setRecordVersion(effects.hasLocks() || changesIndex ? LOCKS_RECORD_VERSION : version)
-                .build();
+        for (var change : effects.getChangesList()) {
+            version = Math.max(version, recordVersionOf(change));
+        }
+        return effects.setRecordVersion(version).build();
+    }
+
+    /** A replica that ignores {@code keeps_requests} has no such rows to keep, so that field needs no version. */
+    private static int recordVersionOf(Change change) {
+        if (change.hasRequest() || change.getForgetsRequestsBefore() != 0) {
+            return REQUESTS_RECORD_VERSION;
+        } else if (change.getIsSuperseded()) {
+            return LOAD_RECORD_VERSION;
+        } else if (change.hasIndex()) {
+            return LOCKS_RECORD_VERSION;
+        }
+        boolean isPacked = !change.getPackedRows().isEmpty() || change.getUnpackedFieldsCount() > 0;
+        return isPacked ? PACKED_RECORD_VERSION : RECORD_VERSION;
     }
 
     /**
@@ -65,10 +77,10 @@ public final class EffectsCodec {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
         }
-        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > LOAD_RECORD_VERSION) {
+        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > REQUESTS_RECORD_VERSION) {
             throw new IllegalArgumentException("a log entry has record version "
                     + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads versions "
-                    + RECORD_VERSION + " to " + LOAD_RECORD_VERSION);
+                    + RECORD_VERSION + " to " + REQUESTS_RECORD_VERSION);
         }
         return effects;
     }
@@ -113,6 +125,7 @@ public final class EffectsCodec {
                 .clearDroppedFields()
                 .clearDroppedBuckets()
                 .clearDroppedKeys()
+                .clearKeepsRequests()
                 .clearDropsAllFields();
         return (change.getKind() == Change.Kind.EXPIRY_CHANGED ? visible.clearValue() : visible).build();
     }

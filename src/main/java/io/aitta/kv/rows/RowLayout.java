@@ -25,6 +25,7 @@ import java.util.function.BiConsumer;
  * bucket 3 key              StoredValue: a small string, or the header of a collection or of a string in Chunks
  * bucket 4 time key         empty: the expiry index
  * 0      5 key              StoredValue: a copy of the key's row of type 3, if there is an OrderedIndex
+ * bucket 6 window hash      StoredRequest: the outcome of a write with a request id, see RequestRows
  * </pre>
  *
  * A small collection has no rows of type 2, because its header holds them: see {@code PackedRows}.
@@ -42,6 +43,7 @@ public final class RowLayout {
     public static final byte VALUE = 3;
     public static final byte EXPIRY = 4;
     public static final byte ORDERED = 5;
+    public static final byte REQUEST = 6;
     public static final byte INDEXES = 9;
 
     /** The length of the prefix of every row key: one byte for the bucket and one for the row type. */
@@ -117,7 +119,7 @@ public final class RowLayout {
             case SET, EXPIRY_CHANGED, FIELDS_CHANGED -> writeValue(change, rows);
             case DELETE, EXPIRED -> rows.delete(value(key));
             case RANGE_DELETED -> deleteSpan(change, rows);
-            case KIND_UNSPECIFIED, UNRECOGNIZED -> {}
+            case KIND_UNSPECIFIED, UNRECOGNIZED -> RequestRows.write(change, rows);
         }
     }
 
@@ -129,9 +131,7 @@ public final class RowLayout {
 
     private static void deleteSpan(Change change, Writer rows) {
         if (deletesAllKeys(change)) {
-            // Delete all rows of the partition except the sessions, which sort first.
-            var slots = SlotRanges.decode(change.getSlots());
-            IndexRows.deleteAllButSeal(end(slots.firstBucket(), SESSION), end(slots.lastBucket(), EXPIRY), rows);
+            deleteAll(SlotRanges.decode(change.getSlots()), change.getKeepsRequests(), rows);
         }
         var span = new KeySpan(change.getKey(), change.getTo());
         for (int bucket : change.getDroppedBucketsList()) {
@@ -141,6 +141,19 @@ public final class RowLayout {
             }
         }
         change.getDroppedKeysList().forEach(key -> rows.delete(value(key)));
+    }
+
+    /** Deletes the rows of all keys. The sessions, which sort first, stay. */
+    private static void deleteAll(SlotRange slots, boolean keepsRequests, Writer rows) {
+        byte[] from = end(slots.firstBucket(), SESSION);
+        if (!keepsRequests) {
+            IndexRows.deleteAllButSeal(from, end(slots.lastBucket(), EXPIRY), rows);
+            return;
+        }
+        for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
+            IndexRows.deleteAllButSeal(from, start(bucket, REQUEST), rows);
+            from = end(bucket, REQUEST);
+        }
     }
 
     private static void deleteFields(int bucket, KeySpan span, Writer rows) {

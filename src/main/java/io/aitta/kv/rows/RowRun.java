@@ -2,6 +2,7 @@ package io.aitta.kv.rows;
 
 import static com.google.common.base.Preconditions.checkArgument;
 
+import io.aitta.proto.record.v1.StoredRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -44,6 +45,8 @@ public final class RowRun {
 
     private static final Parser<StoredValue> VALUES = DiscardUnknownFieldsParser.wrap(StoredValue.parser());
     private static final Parser<StoredField> FIELDS = DiscardUnknownFieldsParser.wrap(StoredField.parser());
+
+    private static final Parser<StoredRequest> REQUESTS = DiscardUnknownFieldsParser.wrap(StoredRequest.parser());
 
     private RowRun() {}
 
@@ -184,6 +187,12 @@ public final class RowRun {
                                 "an entry of the expiry index has no key");
                         yield KeyHash.bucketOf(key, RowLayout.PREFIX_BYTES + Long.BYTES, key.length);
                     }
+                    case RowLayout.REQUEST -> {
+                        checkArgument(
+                                key.length == RequestRows.KEY_BYTES && RequestRows.windowIn(key) > 0,
+                                "a remembered request has an invalid key");
+                        yield RowLayout.bucketOf(key);
+                    }
                     default ->
                         throw new IllegalArgumentException("a row is no key, element or entry of the expiry index");
                 };
@@ -204,6 +213,10 @@ public final class RowRun {
                     checked.setHasCollections(true);
                     checkDeclaredLength(value);
                 }
+            } else if (RowLayout.typeOf(key) == RowLayout.REQUEST) {
+                parse(REQUESTS, content);
+                checked.setRequestWindows(
+                        RequestRows.including(checked.getRequestWindows(), RequestRows.windowIn(key)));
             } else if (row.length > 0) {
                 parse(FIELDS, content);
             }

@@ -2,6 +2,7 @@ package io.aitta.redis.grpc;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.api.keys.IdempotencyKey;
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
@@ -243,9 +244,13 @@ public record RedisCalls(
         var stamp = RequestValidator.stamp(header, 0);
         // A write session would store the reply, which the coordinator is not to log.
         message.setIsRepeatable(table.partitions() > 1 && DataCommands.readsByScript(redis));
-        byte[] operation = checks.requireFits(Operations.encode(message, message.getIsRepeatable() ? null : stamp));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
+        if (!command.isRead() && !DataCommands.mayBeStale(redis)) {
+            IdempotencyKey.of(request, header, table, call)
+                    .addTo(message, keys.isEmpty() ? ByteString.EMPTY : keys.get(0));
+        }
+        byte[] operation = checks.requireFits(Operations.encode(message, message.getIsRepeatable() ? null : stamp));
         var slots = DataCommands.slotsOf(keys, List.of(invocation));
         var target = new Target(routing, table, slots, header.getEpoch());
         call.context().setKey(target.partition(), null);

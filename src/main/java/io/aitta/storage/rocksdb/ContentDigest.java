@@ -49,7 +49,7 @@ public final class ContentDigest {
         var kind =
                 switch (RowLayout.typeOf(key)) {
                     case RowLayout.VALUE, RowLayout.FIELD, RowLayout.ORDERED, RowLayout.INDEXES -> values;
-                    case RowLayout.SESSION -> sessions;
+                    case RowLayout.SESSION, RowLayout.REQUEST -> sessions;
                     case RowLayout.EXPIRY -> expiry;
                     default ->
                         throw new StoreException("a row of the store is of type " + RowLayout.typeOf(key)

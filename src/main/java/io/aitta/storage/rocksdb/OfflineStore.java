@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.proto.record.v1.StoredRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
@@ -279,6 +280,7 @@ public final class OfflineStore {
                     case RowLayout.VALUE -> "the value of key " + quoted(rest);
                     case RowLayout.FIELD -> "the field " + quoted(rest);
                     case RowLayout.SESSION -> "the session row " + quoted(rest);
+                    case RowLayout.REQUEST -> "the outcome of a request id";
                     case RowLayout.EXPIRY -> "an entry of the expiry index";
                     case RowLayout.ORDERED -> "the ordered index's copy of key " + quoted(rest);
                     case RowLayout.INDEXES -> "the search index row " + quoted(rest);
@@ -289,6 +291,7 @@ public final class OfflineStore {
                 case RowLayout.VALUE -> value(replica, where, rest, StoredValue.parseFrom(row));
                 case RowLayout.FIELD -> StoredField.parseFrom(row);
                 case RowLayout.SESSION -> StoredSession.parseFrom(row);
+                case RowLayout.REQUEST -> StoredRequest.parseFrom(row);
                 case RowLayout.INDEXES -> StoredIndex.parseFrom(row);
                 case RowLayout.EXPIRY -> ExpiryEntry.of(key);
                 case RowLayout.ORDERED -> {

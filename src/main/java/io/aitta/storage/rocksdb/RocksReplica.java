@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.rows.RequestRows;
 import com.google.common.collect.Iterables;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
@@ -383,7 +384,10 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        return withReadLock("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState())));
+        return withReadLock("read what expires next", () -> LongStream.concat(
+                        expiry.next(rows(), SlotRanges.of(applyState())).stream(),
+                        RequestRows.dueMillis(applyState().getRequestWindows()).stream())
+                .min());
     }
 
     @Override

@@ -240,15 +240,22 @@ final class RocksView implements ReplicaStore.View {
         return guard.call("read rows", () -> {
             long bytes = 0;
             for (int bucket = RowLayout.bucketOf(from); bucket < endBucket; bucket++) {
-                byte[] start = RowLayout.start(bucket, RowLayout.FIELD);
-                snapshot.seek(Arrays.compareUnsigned(from, start) > 0 ? from : start, bucket, RowLayout.EXPIRY);
-                for (; snapshot.isAtRow(); snapshot.next()) {
-                    if (bytes >= maxBytes) {
-                        return snapshot.rowKey();
+                // The rows of the ordered index, which each replica derives itself, lie between these two ranges.
+                for (byte firstType : new byte[] {RowLayout.FIELD, RowLayout.REQUEST}) {
+                    byte[] start = RowLayout.start(bucket, firstType);
+                    byte lastType = firstType == RowLayout.FIELD ? RowLayout.EXPIRY : RowLayout.REQUEST;
+                    if (Arrays.compareUnsigned(from, RowLayout.end(bucket, lastType)) >= 0) {
+                        continue;
                     }
-                    byte[] row = snapshot.value();
-                    bytes += snapshot.rowKey().length + row.length;
-                    sink.put(snapshot.rowKey(), row);
+                    snapshot.seek(Arrays.compareUnsigned(from, start) > 0 ? from : start, bucket, lastType);
+                    for (; snapshot.isAtRow(); snapshot.next()) {
+                        if (bytes >= maxBytes) {
+                            return snapshot.rowKey();
+                        }
+                        byte[] row = snapshot.value();
+                        bytes += snapshot.rowKey().length + row.length;
+                        sink.put(snapshot.rowKey(), row);
+                    }
                 }
             }
             return endBucket < KeyHash.BUCKETS ? RowLayout.start(endBucket, RowLayout.FIELD) : new byte[0];
@@ -280,7 +287,7 @@ final class RocksView implements ReplicaStore.View {
         byte[] from = rowKeyOrNull == null
                 ? RowLayout.start(slots.firstBucket(), RowLayout.SESSION)
                 : RowLayout.after(rowKeyOrNull);
-        snapshot.seek(from, slots.lastBucket(), RowLayout.EXPIRY);
+        snapshot.seek(from, slots.lastBucket(), RowLayout.REQUEST);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.rows.RequestRows;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
@@ -97,6 +98,7 @@ final class Rows {
                     case RowLayout.VALUE, RowLayout.ORDERED, RowLayout.INDEXES -> 1;
                     case RowLayout.FIELD -> 1 + 2;
                     case RowLayout.EXPIRY -> Long.BYTES + 1;
+                    case RowLayout.REQUEST -> RequestRows.KEY_BYTES - RowLayout.PREFIX_BYTES;
                     default -> Integer.MAX_VALUE;
                 };
         if (key.size() - RowLayout.PREFIX_BYTES < least) {

@@ -165,7 +165,7 @@ public final class SizeSampler {
     }
 
     private long estimate(List<Range> ranges) throws RocksDBException {
-        if (span.equals(KeySpan.ALL)) {
+        if (span.equals(KeySpan.ALL) && !snapshot.applyState().hasRequestWindows()) {
             // Only small rows, such as the expiry index, lie between the ranges.
             return snapshot.approximateBytes(
                     ranges.get(0).from(), ranges.get(ranges.size() - 1).to());

@@ -121,12 +121,21 @@ public record EntryDump(String partition, long row, long index, long term, Strin
                         + (change.getUnpackedFieldsCount() == 0
                                 ? ""
                                 : ", and unpack " + change.getUnpackedFieldsCount() + " other rows");
-            case KIND_UNSPECIFIED, UNRECOGNIZED ->
-                change.hasFollowing()
-                        ? "set the position in the import from Redis: "
-                                + TextFormat.printer().shortDebugString(change.getFollowing())
-                        : "remove a stale expiry of " + key;
+            case KIND_UNSPECIFIED, UNRECOGNIZED -> describeHidden(change, key);
         };
+    }
+
+    /** Describes a change that watchers do not see. */
+    private static String describeHidden(Change change, String key) {
+        if (change.hasRequest()) {
+            return "remember the outcome of a request id for " + key;
+        } else if (change.getForgetsRequestsBefore() != 0) {
+            return "forget old request ids";
+        }
+        return change.hasFollowing()
+                ? "set the position in the import from Redis: "
+                        + TextFormat.printer().shortDebugString(change.getFollowing())
+                : "remove a stale expiry of " + key;
     }
 
     private static String quoted(ByteString key) {

@@ -28,6 +28,10 @@ final class FaultyStore {
                 replace(Store.class, real, "find", arguments -> Optional.of(real.replica((PartitionId) arguments[0])));
             case CHILD_FORGETS_SESSIONS ->
                 replace(Store.class, real, "replica", arguments -> withoutSessions(real, (PartitionId) arguments[0]));
+            case CHILD_FORGETS_REQUEST_IDS ->
+                replace(Store.class, real, "replica", arguments -> withoutRequests(real, (PartitionId) arguments[0]));
+            case COORDINATOR_IGNORES_REQUEST_IDS ->
+                replace(Store.class, real, "replica", arguments -> hidingRequestsFromCoordinator(real.replica((PartitionId) arguments[0])));
             case READS_IGNORE_LOCKS ->
                 replace(
                         Store.class,
@@ -84,6 +88,39 @@ final class FaultyStore {
         return id.partition() == 0
                 ? real
                 : replace(ReplicaStore.class, real, "rows", none -> hideSessions(real.rows()));
+    }
+
+    private static ReplicaStore withoutRequests(Store store, PartitionId id) {
+        var real = store.replica(id);
+        return id.partition() == 0 ? real : replace(ReplicaStore.class, real, "rows", none -> hideRequests(real.rows()));
+    }
+
+    private static RowReader hideRequests(RowReader rows) {
+        return replace(RowReader.class, rows, "get", arguments -> {
+            byte[] key = (byte[]) arguments[0];
+            return RowLayout.typeOf(key) == RowLayout.REQUEST ? null : rows.get(key);
+        });
+    }
+
+    @SuppressWarnings("unchecked")
+    private static ReplicaStore hidingRequestsFromCoordinator(ReplicaStore real) {
+        return replace(ReplicaStore.class, real, "get", arguments -> real.get(
+                ((List<GetOperation>) arguments[0]).stream().map(FaultyStore::withOtherRequests).toList(),
+                DataCommands.TABLE,
+                (long) arguments[2],
+                (LockedKeys) arguments[3],
+                (Runnable) arguments[4]));
+    }
+
+    private static GetOperation withOtherRequests(GetOperation get) {
+        var other = get.toBuilder();
+        for (int i = 0; i < get.getRows().getKeysCount(); i++) {
+            var key = get.getRows().getKeys(i);
+            if (RowLayout.typeOf(key.toByteArray()) == RowLayout.REQUEST) {
+                other.getRowsBuilder().setKeys(i, key.concat(key));
+            }
+        }
+        return other.build();
     }
 
     private static RowReader hideSessions(RowReader rows) {

@@ -46,7 +46,19 @@ enum ShellBug {
     /** The same, in a world without faults, where only moves change the primaries. */
     MOVE_LOSES_LOCKS(null),
     /** Any replica serves the read attempt of a script that may write. */
-    SCRIPTS_READ_SECONDARIES(Kind.ISOLATION);
+    SCRIPTS_READ_SECONDARIES(Kind.ISOLATION),
+    /** A child does not find the request ids that it has inherited or written. */
+    CHILD_FORGETS_REQUEST_IDS(null),
+    /** A partition finds its own request ids, but its table's coordinator does not. */
+    COORDINATOR_IGNORES_REQUEST_IDS(null),
+    /** A node writes a claim although the lock has changed since the node read it. */
+    CLAIM_IS_UNCONDITIONAL(null),
+    /** Waiters take a lock after half of its lease. */
+    LEASE_ENDS_EARLY(null),
+    /** A call that was cancelled does not release the grant that it has not delivered. */
+    CANCELLED_CALL_KEEPS_LOCK(null),
+    /** Such a call releases the lock although another call has been granted it since. */
+    CANCELLED_CALL_RELEASES_LATER_GRANT(null);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;
@@ -55,8 +67,12 @@ enum ShellBug {
         this.shownBy = shownBy;
     }
 
+    boolean needsPlainClients() {
+        return compareTo(CHILD_FORGETS_REQUEST_IDS) >= 0;
+    }
+
     boolean hasTransactions() {
-        return this == NONE || compareTo(READS_IGNORE_LOCKS) >= 0;
+        return this == NONE || compareTo(READS_IGNORE_LOCKS) >= 0 && !needsPlainClients();
     }
 
     /** The other bugs are found sooner in a single partition. */

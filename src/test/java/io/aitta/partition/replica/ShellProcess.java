@@ -2,6 +2,11 @@ package io.aitta.partition.replica;
 
 import static io.aitta.sim.World.MILLI;
 
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import java.util.List;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.client.Endpoint;
@@ -255,6 +260,16 @@ final class ShellProcess {
     /** Returns a deadline by this node's own clock. The clock of the world is common to all nodes. */
     long deadline(long delayNanos) {
         return nanos() + delayNanos;
+    }
+
+    /** Sends a write as a client's connection of its own would. */
+    void write(Write write, long timeoutNanos, Consumer<WriteReply> then) {
+        router.write(
+                List.of(write.from(world.random.nextInt())),
+                Acknowledgement.QUORUM,
+                deadline(timeoutNanos),
+                WritePolicy.FAIL_FAST,
+                response -> then.accept(response.reply()));
     }
 
     private long wallMillis() {

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.util.function.Consumer;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.aitta.Seeds;
@@ -75,7 +76,13 @@ class ShellSimulationTest {
     @Test
     @Simulator(minSeeds = 2, weight = 2)
     void scriptsThatWriteOnlySometimesAreStrictlySerializable() {
-        Seeds.each(seed -> run(seed, ShellBug.NONE, "scripts", true));
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "scripts", world -> world.hasScripts = true));
+    }
+
+    @Test
+    @Simulator(minSeeds = 2, weight = 2)
+    void requestIdsAndLocksKeepTheirPromisesToPlainClients() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "plain", world -> world.hasPlainClients = true));
     }
 
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
@@ -134,17 +141,20 @@ class ShellSimulationTest {
 
     /** @return what happened */
     private List<String> run(long seed, ShellBug planted, String name) {
-        return run(seed, planted, name, planted == ShellBug.SCRIPTS_READ_SECONDARIES);
+        return run(seed, planted, name, world -> {
+            world.hasScripts = planted == ShellBug.SCRIPTS_READ_SECONDARIES;
+            world.hasPlainClients = planted.needsPlainClients();
+        });
     }
 
-    private List<String> run(long seed, ShellBug planted, String name, boolean hasScripts) {
+    private List<String> run(long seed, ShellBug planted, String name, Consumer<ShellWorld> clients) {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
             long variant = variantOf(seed, planted);
             world.hasColdReads = hasAll(variant, COLD_READS);
             world.distanceNanos = hasAll(variant, DISTANCE) ? MILLISECONDS.toNanos(6) : 0;
             world.hasMoves = hasAll(variant, MOVES);
-            world.hasScripts = hasScripts;
+            clients.accept(world);
             world.run();
             return trace;
         } catch (AssertionError | RuntimeException broken) {

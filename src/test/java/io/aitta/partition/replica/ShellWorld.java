@@ -71,6 +71,8 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     private final List<ShellBank> banks = new ArrayList<>();
     private final List<ShellScripts> scripts = new ArrayList<>();
 
+    private final List<ShellRetries> retries = new ArrayList<>();
+    private final List<ShellLocks> locks = new ArrayList<>();
     private final Set<String> versions = new HashSet<>();
 
     /** The highest acknowledged version of each key. */
@@ -96,6 +98,9 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     /** Whether {@link ShellScripts} run. A script's time is real, so a pause of the JVM can change the schedule of such a world. */
     boolean hasScripts;
+
+    /** Whether {@link ShellRetries} and {@link ShellLocks} run, which use only what a plain gRPC stub has. */
+    boolean hasPlainClients;
 
     /** Whether replicas keep moving from node to node. */
     boolean hasMoves;
@@ -151,6 +156,12 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
             nodes.values().forEach(node -> banks.add(new ShellBank(node, this)));
             banks.forEach(ShellBank::resume);
         }
+        if (hasPlainClients) {
+            retries.addAll(List.of(new ShellRetries("ann", this), new ShellRetries("bob", this)));
+            retries.forEach(ShellRetries::resume);
+            locks.add(new ShellLocks(this));
+            locks.forEach(ShellLocks::begin);
+        }
         if (hasScripts) {
             nodes.values().forEach(node -> scripts.add(new ShellScripts(node, this)));
             scripts.forEach(ShellScripts::resume);
@@ -186,7 +197,22 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         trace("%d calls until now, %d tasks", history.calls().size(), tasks);
     }
 
+    /** A lock may first have to pass a crashed holder, and the waiters of failed nodes. */
+    private void expectPlainClientsToSucceed() {
+        retries.forEach(ShellRetries::expectSuccess);
+        locks.forEach(ShellLocks::expectSuccess);
+        await(
+                "each plain client succeeds",
+                SETTLING,
+                () -> retries.stream().allMatch(ShellRetries::hasSucceeded)
+                        && locks.stream().allMatch(ShellLocks::hasSucceeded));
+        retries.forEach(ShellRetries::stop);
+        locks.forEach(ShellLocks::stop);
+        await("the locks are at rest", SETTLING, () -> locks.stream().allMatch(ShellLocks::isAtRest));
+    }
+
     private void expectSuccess() {
+        expectPlainClientsToSucceed();
         clients.forEach(ShellClient::expectSuccess);
         banks.forEach(ShellBank::expectSuccess);
         scripts.forEach(ShellScripts::expectSuccess);
@@ -371,7 +397,8 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
                 || LockedKeys.holdsAny(replica.applyState().getLocks())) {
             throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
         }
-        if (replica.nextExpiryMillis().isPresent()) {
+        // Plain clients leave request ids and locks, which expire later.
+        if (replica.nextExpiryMillis().stream().anyMatch(millis -> !hasPlainClients || millis < nowMillis() - 1_000)) {
             throw failed(partition.id() + " on " + node.id + " has kept an expired key");
         }
         return replica.applyState().getAppliedIndex() + " " + ShellSnapshots.digestOf(replica);

@@ -1,0 +1,289 @@
+package io.aitta.api.locks;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import com.google.common.util.concurrent.MoreExecutors;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
+import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.api.Routing;
+import io.aitta.api.keys.RequestValidator;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.partition.watch.ChangeAccess;
+import io.aitta.proto.v1.AcquireRequest;
+import io.aitta.proto.v1.AcquireResponse;
+import io.aitta.proto.v1.Claim;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Kv;
+import io.aitta.proto.v1.Locking;
+import io.aitta.proto.v1.ObserveRequest;
+import io.aitta.proto.v1.ObserveResponse;
+import io.aitta.proto.v1.ReleaseRequest;
+import io.aitta.proto.v1.ReleaseResponse;
+import io.aitta.proto.v1.RenewRequest;
+import io.aitta.proto.v1.RenewResponse;
+import io.aitta.proto.v1.ResponseHeader;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.japi.Pair;
+import org.apache.pekko.stream.javadsl.Source;
+
+/** Serves {@code Locking} on one node, and connects the {@link LockWaiters} of each lock with its table. Thread-safe. */
+public final class LockService {
+    /** How often a stream without news gets a response, so that a proxy does not close it. */
+    static final Duration PROGRESS = Duration.ofSeconds(5);
+
+    /** The deadline of the transactions that waiting calls share. It covers the election of a primary. */
+    private static final Duration DEADLINE = Duration.ofSeconds(5);
+
+    private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
+    private static final long MIN_LEASE_MILLIS = 1_000;
+    private static final long MAX_LEASE_MILLIS = 86_400_000;
+    private static final int MAX_HOLDER_BYTES = 4_096;
+
+    private final Function<Call, ? extends Kv> kv;
+    private final ChangeAccess changes;
+    private final Routing routing;
+    private final RequestValidator validator;
+    private final Executor threads;
+
+    /** The locks for which calls wait. */
+    @GuardedBy("this")
+    private final Map<LockKeys, WaitedLock> waited = new HashMap<>();
+
+    /** @param threads may wait for a read of the store */
+    public LockService(
+            Function<Call, ? extends Kv> kv,
+            ChangeAccess changes,
+            Routing routing,
+            RequestValidator validator,
+            Executor threads) {
+        this.kv = kv;
+        this.changes = changes;
+        this.routing = routing;
+        this.validator = validator;
+        this.threads = threads;
+    }
+
+    /** The service for one call. Its methods throw {@link ApiException}, or fail their results with one. */
+    public Locking forCall(Call call) {
+        return new Locking() {
+            @Override
+            public Source<AcquireResponse, NotUsed> acquire(AcquireRequest request) {
+                var keys = keysOf(request.getTable(), request.getKey());
+                validator.key(keys.queueKey(), "key");
+                Claim claim = checked(request.getClaim());
+                // The field is unsigned.
+                long waitNanos = request.hasWaitMillis() && request.getWaitMillis() >= 0
+                        ? MILLISECONDS.toNanos(request.getWaitMillis())
+                        : Long.MAX_VALUE;
+                return Source.fromGraph(
+                        new AcquireStage(listener -> begin(keys, new LockWaiters.Waiter(claim, waitNanos, listener))));
+            }
+
+            @Override
+            public CompletionStage<RenewResponse> renew(RenewRequest request) {
+                var keys = keysOf(request.getTable(), request.getKey());
+                return run(keys.renewal(checked(request.getClaim())), call)
+                        .thenApply(renewed -> RenewResponse.newBuilder()
+                                .setHeld(renewed.getSucceeded())
+                                .setToken(renewed.getVersion())
+                                .build());
+            }
+
+            @Override
+            public CompletionStage<ReleaseResponse> release(ReleaseRequest request) {
+                var keys = keysOf(request.getTable(), request.getKey());
+                return run(keys.release(checked(request.getClaim())), call)
+                        .thenApply(released -> ReleaseResponse.getDefaultInstance());
+            }
+
+            @Override
+            public Source<ObserveResponse, NotUsed> observe(ObserveRequest request) {
+                return holdersOf(keysOf(request.getTable(), request.getKey()));
+            }
+        };
+    }
+
+    private LockKeys keysOf(String table, ByteString key) {
+        validator.key(key, "key");
+        return new LockKeys(table, key);
+    }
+
+    private static Claim checked(Claim claim) {
+        if (!ID.matcher(claim.getId()).matches()) {
+            throw badClaim("id", "must have 1 to 64 letters, digits, '-' and '_', as a random UUID does");
+        } else if (claim.getLeaseMillis() < MIN_LEASE_MILLIS || claim.getLeaseMillis() > MAX_LEASE_MILLIS) {
+            throw badClaim("lease_millis", "must be between one second and one day");
+        } else if (claim.getHolderBytes().size() > MAX_HOLDER_BYTES) {
+            throw badClaim("holder", "must have at most " + MAX_HOLDER_BYTES + " bytes");
+        }
+        return claim;
+    }
+
+    private static ApiException badClaim(String field, String rule) {
+        return ApiException.inField(ErrorReason.BAD_CLAIM, "claim." + field, "the claim's " + field + " " + rule);
+    }
+
+    /** Every call of this service may be repeated, so its errors say so. */
+    private CompletionStage<TransactionResponse> run(TransactionRequest request, Call call) {
+        return CompletableFuture.completedFuture(request)
+                .thenCompose(kv.apply(call)::transaction)
+                .exceptionally(failure -> {
+                    throw ApiException.of(failure).ofRepeatableRequest();
+                });
+    }
+
+    /** Runs a transaction for a stream, whose client has not set its deadline. */
+    private CompletionStage<TransactionResponse> run(TransactionRequest request) {
+        return run(request, Call.ofOtherPort(System.nanoTime() + DEADLINE.toNanos()))
+                .exceptionally(failure -> {
+                    throw ApiException.of(failure).ofOwnDeadline();
+                });
+    }
+
+    /**
+     * Completes when the lock's key may have changed since a response, or else after the delay. Completing the result earlier
+     * releases the change request and the timer.
+     */
+    private CompletableFuture<Boolean> changed(LockKeys keys, ResponseHeader since, long delayNanos) {
+        var changed = new CompletableFuture<Boolean>().completeOnTimeout(false, delayNanos, NANOSECONDS);
+        // Without a change request, as just after a split, the lock is polled.
+        Runnable poll = () -> changed.completeOnTimeout(false, LockWaiters.POLL_NANOS, NANOSECONDS);
+        var table = routing.now().find(keys.table());
+        PartitionId partition = table == null ? null : table.idOf(keys.key().toByteArray());
+        var position = since.getPositionsList().stream()
+                .filter(seen -> partition != null
+                        && seen.getPartition() == partition.partition()
+                        && seen.getTableEpoch() == partition.tableEpoch())
+                .findFirst();
+        if (partition == null || position.isEmpty()) {
+            poll.run();
+            return changed;
+        }
+        var request = changes.changes(partition, position.get().getIndex(), KeySpan.ofKey(keys.key()), 1, response -> {
+            if (response instanceof ChangeAccess.Response.Changed) {
+                changed.complete(true);
+            } else {
+                poll.run();
+            }
+        });
+        changed.whenComplete((result, failure) -> request.withdraw());
+        return changed;
+    }
+
+    // ---- Acquire ------------------------------------------------------------------------------------------------
+
+    private synchronized AcquireStage.Begun begin(LockKeys keys, LockWaiters.Waiter waiter) {
+        WaitedLock lock = waited.computeIfAbsent(keys, WaitedLock::new);
+        lock.calls++;
+        lock.inOrder.execute(() -> lock.waiters.add(waiter));
+        return hasDeliveredGrant -> end(lock, waiter, hasDeliveredGrant);
+    }
+
+    /** After its last call, a lock's object may still be cleaning up. A new one then acts like that of another node. */
+    private synchronized void end(WaitedLock lock, LockWaiters.Waiter waiter, boolean hasDeliveredGrant) {
+        if (--lock.calls == 0) {
+            waited.remove(lock.keys);
+        }
+        if (!hasDeliveredGrant) {
+            lock.inOrder.execute(() -> lock.waiters.cancel(waiter));
+        }
+    }
+
+    private final class WaitedLock implements LockWaiters.Environment {
+        private final LockKeys keys;
+        private final Executor inOrder = MoreExecutors.newSequentialExecutor(threads);
+        private final LockWaiters waiters;
+        /** Guarded by the service's lock. */
+        private int calls;
+
+        WaitedLock(LockKeys keys) {
+            this.keys = keys;
+            waiters = new LockWaiters(keys, this);
+        }
+
+        @Override
+        public long nanos() {
+            return System.nanoTime();
+        }
+
+        @Override
+        public String newOwner() {
+            return HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt());
+        }
+
+        @Override
+        public void run(
+                TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
+            LockService.this
+                    .run(request)
+                    .whenComplete((response, failure) -> inOrder.execute(() -> {
+                        if (failure == null) {
+                            then.accept(response);
+                        } else {
+                            onFailure.accept(ApiException.of(failure));
+                        }
+                    }));
+        }
+
+        @Override
+        public Runnable awaitChange(ResponseHeader since, long delayNanos, Runnable then) {
+            var changed = changed(keys, since, delayNanos);
+            changed.whenComplete((result, failure) -> inOrder.execute(then));
+            return () -> changed.complete(false);
+        }
+    }
+
+    // ---- Observe ------------------------------------------------------------------------------------------------
+
+    /** What an observer has read last, and which response it was sent last, and when. */
+    private record Observed(ResponseHeader header, ObserveResponse sent, long sentNanos) {
+        long nanosUntilProgress() {
+            return PROGRESS.toNanos() - (System.nanoTime() - sentNanos);
+        }
+    }
+
+    /** The change request of a cancelled stream ends with its timer, within {@link #PROGRESS}. */
+    private Source<ObserveResponse, NotUsed> holdersOf(LockKeys keys) {
+        var read = keys.transaction().addThenOperations(LockKeys.get(keys.key())).build();
+        return Source.unfoldAsync(Optional.<Observed>empty(), last -> last.map(
+                                known -> changed(keys, known.header, known.nanosUntilProgress()))
+                        .orElseGet(() -> CompletableFuture.completedFuture(true))
+                        .thenComposeAsync(due -> run(read), threads)
+                        .thenApply(response -> Optional.of(observed(last, response))))
+                .mapConcat(responses -> responses);
+    }
+
+    /** The observer's next state, and the response to send, if one is due. */
+    private static Pair<Optional<Observed>, List<ObserveResponse>> observed(
+            Optional<Observed> last, TransactionResponse read) {
+        var holder = ObserveResponse.newBuilder();
+        if (read.getResults(0).getExisted()) {
+            holder.setClaim(LockKeys.claimIn(read.getResults(0).getValue()));
+        }
+        var response = holder.build();
+        Optional<Observed> unchanged = last.filter(known -> known.sent.equals(response) && known.nanosUntilProgress() > 0);
+        long sentNanos = unchanged.map(Observed::sentNanos).orElseGet(System::nanoTime);
+        return Pair.create(
+                Optional.of(new Observed(read.getHeader(), response, sentNanos)),
+                unchanged.isPresent() ? List.of() : List.of(response));
+    }
+}

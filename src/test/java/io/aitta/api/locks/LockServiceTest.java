@@ -1,0 +1,269 @@
+package io.aitta.api.locks;
+
+import static com.google.protobuf.ByteString.copyFromUtf8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.aitta.Await;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
+import io.aitta.proto.v1.AcquireRequest;
+import io.aitta.proto.v1.AcquireResponse;
+import io.aitta.proto.v1.Claim;
+import io.aitta.proto.v1.GetRequest;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.LockingGrpc;
+import io.aitta.proto.v1.ObserveRequest;
+import io.aitta.proto.v1.ObserveResponse;
+import io.aitta.proto.v1.ReleaseRequest;
+import io.aitta.proto.v1.RenewRequest;
+import io.aitta.proto.v1.RenewResponse;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.testkit.AittaExtension;
+import io.grpc.Context;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Plain stubs use the locks of a real node. */
+class LockServiceTest {
+    private static final long HOUR = 3_600_000;
+
+    @RegisterExtension
+    static final AittaExtension aitta = AittaExtension.inProcess().shared();
+
+    private ManagedChannel channel;
+    private AittaTable table;
+    private String key = "lock";
+
+    @BeforeEach
+    void connect() {
+        channel = Grpc.newChannelBuilderForAddress(
+                        aitta.endpoint().host(), aitta.endpoint().port(), InsecureChannelCredentials.create())
+                .build();
+        table = aitta.createTable(2);
+        table.flush().await();
+    }
+
+    @AfterEach
+    void close() throws InterruptedException {
+        channel.shutdownNow().awaitTermination(20, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void aHundredWaitersGetTheLockInTheOrderOfArrivalForAFewLogEntriesEach() {
+        long token = granted(acquire(claim("first"))).orElseThrow();
+        long before = logIndex();
+        var calls = new ArrayList<Iterator<AcquireResponse>>();
+        for (int i = 0; i < 100; i++) {
+            calls.add(waiting(claim("w" + i)));
+        }
+        release(claim("first"));
+
+        for (int i = 0; i < 100; i++) {
+            long next = granted(calls.get(i)).orElseThrow();
+            assertThat(next).isGreaterThan(token);
+            token = next;
+            release(claim("w" + i));
+        }
+        assertThat(logIndex() - before).isBetween(200L, 500L);
+        awaitNoKeys();
+    }
+
+    /** The queue of the last name is in another slot than its lock. */
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "a{tag}b", "b}"})
+    void aCancelledCallGivesUpItsPlace(String name) throws Exception {
+        key = name;
+        granted(acquire(claim("first"))).orElseThrow();
+        try (var cancelled = Context.current().withCancellation()) {
+            cancelled.call(() -> waiting(claim("cancelled")));
+        }
+        Await.until("the queue is gone", () -> table.count(KeyRange.all()).await().keys() == 1);
+        var last = waiting(claim("last"));
+        release(claim("first"));
+
+        assertThat(granted(last)).isPresent();
+    }
+
+    @Test
+    void callsThatAreCancelledAtOnceLeaveNoLockBehind() throws Exception {
+        for (int i = 0; i < 50; i++) {
+            Claim claim = claim("c" + i);
+            try (var cancelled = Context.current().withCancellation()) {
+                cancelled.call(() -> acquire(claim));
+            }
+            release(claim);
+        }
+        // A grant that was sent just before its cancellation arrived is released only by its client.
+        Await.until("the lock can be taken", () -> {
+            for (int i = 0; i < 50; i++) {
+                release(claim("c" + i));
+            }
+            return granted(acquire(claim("last"), 0)).isPresent();
+        });
+        release(claim("last"));
+        awaitNoKeys();
+    }
+
+    @Test
+    void aWaitEndsWithoutAGrantAndLeavesNoQueue() {
+        granted(acquire(claim("first"))).orElseThrow();
+
+        assertThat(granted(acquire(claim("at-once"), 0))).isEmpty();
+        assertThat(granted(acquire(claim("soon"), 100))).isEmpty();
+        release(claim("first"));
+        awaitNoKeys();
+    }
+
+    @Test
+    void aCrashedHolderBlocksForItsLeaseAndCannotRenewAfterwards() {
+        Claim crashed = claim("crashed").toBuilder().setLeaseMillis(1_000).build();
+        long beginNanos = System.nanoTime();
+        AcquireResponse grant = last(acquire(crashed));
+        var ifHeld = TransactionRequest.newBuilder().setTable(table.name()).addCompares(grant.getIfHeld());
+        assertThat(KvGrpc.newBlockingStub(channel).transaction(ifHeld.build()).getSucceeded()).isTrue();
+
+        assertThat(granted(acquire(claim("next"))).orElseThrow()).isGreaterThan(grant.getToken());
+        assertThat(System.nanoTime() - beginNanos).isGreaterThan(TimeUnit.SECONDS.toNanos(1));
+        assertThat(renew(crashed).getHeld()).isFalse();
+        assertThat(KvGrpc.newBlockingStub(channel).transaction(ifHeld.build()).getSucceeded()).isFalse();
+        release(crashed);
+        assertThat(renew(claim("next")).getHeld()).isTrue();
+    }
+
+    @Test
+    void aRepeatedCallGetsTheLockThatItsClaimHoldsAlready() {
+        long token = granted(acquire(claim("lost-response"))).orElseThrow();
+        waiting(claim("other"));
+
+        assertThat(granted(acquire(claim("lost-response"), 0)).orElseThrow()).isGreaterThan(token);
+    }
+
+    @Test
+    void theWaitersOfAFailedNodeAreSkippedTogetherEvenForACallThatDoesNotWait() {
+        table.set("{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n").await();
+
+        assertThat(granted(acquire(claim("next"), 0))).isPresent();
+    }
+
+    @Test
+    void aRepeatedCallKeepsThePlaceThatItHadAtAFailedNode() {
+        granted(acquire(claim("first"))).orElseThrow();
+        table.set("{lock}.lock-queue", "+ moved failed\n").await();
+        waiting(claim("later"));
+        var moved = waiting(claim("moved"));
+        release(claim("first"));
+
+        assertThat(granted(moved)).isPresent();
+    }
+
+    @Test
+    void aClientOfTheLastReleaseAndTheServiceExcludeEachOther() {
+        table.set(key, "lock 0f8fad5b-d9cb-469f-a165-70867728950e 3600000ms old").await();
+        var call = waiting(claim("new"));
+        table.delete(key).await();
+
+        assertThat(granted(call)).isPresent();
+        assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo("lock new 3600000ms I am new");
+    }
+
+    @Test
+    void anObserverSeesEachHolder() {
+        var holders = locking().observe(ObserveRequest.newBuilder()
+                .setTable(table.name())
+                .setKey(copyFromUtf8(key))
+                .build());
+        assertThat(holders.next().hasClaim()).isFalse();
+        granted(acquire(claim("leader"))).orElseThrow();
+        assertThat(nextOtherThan(ObserveResponse.getDefaultInstance(), holders).getClaim()).isEqualTo(claim("leader"));
+
+        release(claim("leader"));
+        var leader = ObserveResponse.newBuilder().setClaim(claim("leader")).build();
+        assertThat(nextOtherThan(leader, holders).hasClaim()).isFalse();
+    }
+
+    @Test
+    void otherDataAndInvalidClaimsAreRejected() {
+        table.set(key, "data").await();
+
+        assertThatThrownBy(() -> granted(acquire(claim("a")))).hasMessageContaining("not a lock");
+        assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo("data");
+        assertThatThrownBy(() -> granted(acquire(claim("two words")))).hasMessageContaining("INVALID_ARGUMENT");
+        assertThatThrownBy(() -> renew(claim("a").toBuilder().setLeaseMillis(999).build()))
+                .hasMessageContaining("between one second and one day");
+    }
+
+    private static ObserveResponse nextOtherThan(ObserveResponse known, Iterator<ObserveResponse> holders) {
+        ObserveResponse next = holders.next();
+        return next.equals(known) ? nextOtherThan(known, holders) : next;
+    }
+
+    private void awaitNoKeys() {
+        Await.until("the table is empty", () -> table.count(KeyRange.all()).await().keys() == 0);
+    }
+
+    private long logIndex() {
+        var get = GetRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key));
+        return KvGrpc.newBlockingStub(channel).get(get.build()).getHeader().getPositions(0).getIndex();
+    }
+
+    private static Claim claim(String id) {
+        return Claim.newBuilder().setId(id).setLeaseMillis(HOUR).setHolder("I am " + id).build();
+    }
+
+    private LockingGrpc.LockingBlockingStub locking() {
+        return LockingGrpc.newBlockingStub(channel).withDeadlineAfter(120, TimeUnit.SECONDS);
+    }
+
+    private AcquireRequest.Builder request(Claim claim) {
+        return AcquireRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key)).setClaim(claim);
+    }
+
+    private Iterator<AcquireResponse> acquire(Claim claim) {
+        return locking().acquire(request(claim).build());
+    }
+
+    private Iterator<AcquireResponse> acquire(Claim claim, long waitMillis) {
+        return locking().acquire(request(claim).setWaitMillis(waitMillis).build());
+    }
+
+    /** Returns the call when it has its place. */
+    private Iterator<AcquireResponse> waiting(Claim claim) {
+        var call = acquire(claim);
+        assertThat(call.next().getAcquired()).isFalse();
+        return call;
+    }
+
+    private static AcquireResponse last(Iterator<AcquireResponse> call) {
+        var last = AcquireResponse.getDefaultInstance();
+        while (call.hasNext()) {
+            last = call.next();
+        }
+        return last;
+    }
+
+    /** Waits for the end of a call, and returns its token. */
+    private static OptionalLong granted(Iterator<AcquireResponse> call) {
+        AcquireResponse last = last(call);
+        return last.getAcquired() ? OptionalLong.of(last.getToken()) : OptionalLong.empty();
+    }
+
+    private RenewResponse renew(Claim claim) {
+        return locking().renew(RenewRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key)).setClaim(claim).build());
+    }
+
+    private void release(Claim claim) {
+        locking().release(ReleaseRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key)).setClaim(claim).build());
+    }
+}

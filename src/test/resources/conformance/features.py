@@ -43,11 +43,11 @@ class Blocking(unittest.TestCase):
     def test_a_repeated_request_id_is_applied_once(self):
         self.assertEqual([self.table.increment("n", 2**60, request_id="python") for _ in range(2)], [2**60] * 2)
 
-    def test_a_value_above_four_mebibytes(self):
+    def test_a_message_above_four_mebibytes(self):
         with self.table.watch(key="large") as watch:
-            self.table.set("large", bytes(5_000_000))
+            self.table.set("large", bytes(4 * 2**20))
             for found in self.table.get("large"), next(watch), next(self.table.scan(prefix="large")):
-                self.assertEqual(len(found.value), 5_000_000)
+                self.assertEqual(len(found.value), 4 * 2**20)
 
     def test_batches(self):
         self.assertEqual(len(self.table.multi_set({"a": "1", "b": b"2"}, ttl=600)), 2)

@@ -186,7 +186,7 @@ public final class RequestRecorder {
     private static Outcome outcome(ApiException error) {
         return switch (error.code()) {
             // An oversized request fails on every attempt, so it does not count as overload.
-            case RESOURCE_EXHAUSTED -> error.retryMillis() > 0 ? Outcome.OVERLOADED : Outcome.REJECTED;
+            case RESOURCE_EXHAUSTED -> Outcome.OVERLOADED;
             case UNAVAILABLE -> Outcome.UNAVAILABLE;
             case DEADLINE_EXCEEDED -> Outcome.LATE;
             case UNKNOWN -> Outcome.UNKNOWN;

@@ -132,11 +132,11 @@ public abstract sealed class AittaException extends RuntimeException {
 
         /**
          * Whether every attempt of this request must have been rejected, so that nothing has changed. This does not
-         * hold for VALUE_TOO_LARGE: whether an append fits depends on the stored value, so an earlier attempt may have
-         * succeeded.
+         * hold for VALUE_TOO_LARGE and REQUEST_TOO_LARGE: whether an append or a script's changes fit depends on the stored
+         * values, so an earlier attempt may have succeeded.
          */
         boolean isDefinitive() {
-            return kind == Kind.BAD_INPUT && reason() != ErrorReason.VALUE_TOO_LARGE;
+            return kind == Kind.BAD_INPUT && reason() != ErrorReason.VALUE_TOO_LARGE && reason() != ErrorReason.REQUEST_TOO_LARGE;
         }
 
         /**

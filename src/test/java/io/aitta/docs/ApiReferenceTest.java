@@ -2,6 +2,7 @@ package io.aitta.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.LockProto;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import io.aitta.api.http.ApiRoute;
 import io.aitta.proto.v1.AdminProto;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class ApiReferenceTest {
     private static final Path REFERENCE = Path.of("docs", "reference");
     private static final Map<String, List<FileDescriptor>> PAGES = Map.of(
-            "grpc.md", List.of(KvProto.getDescriptor(), RedisProto.getDescriptor()),
+            "grpc.md", List.of(KvProto.getDescriptor(), LockProto.getDescriptor(), RedisProto.getDescriptor()),
             "grpc-admin.md", List.of(AdminProto.getDescriptor(), HttpProto.getDescriptor()),
             "grpc-backup.md", List.of(BackupProto.getDescriptor(), LoadProto.getDescriptor()),
             "grpc-errors.md", List.of(ErrorsProto.getDescriptor()));

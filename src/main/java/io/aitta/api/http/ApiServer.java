@@ -420,7 +420,7 @@ final class ApiServer {
             case METHOD_UNKNOWN -> 405;
             case BODY_TIMEOUT -> 408;
             case CONDITION_FAILED -> 412;
-            case REQUEST_TOO_LARGE, REQUEST_TOO_SLOW, VALUE_TOO_LARGE -> 413;
+            case REQUEST_TOO_LARGE, REQUEST_TOO_SLOW, RESPONSE_TOO_LARGE, VALUE_TOO_LARGE -> 413;
             case NOT_JSON -> 415;
             case OUTCOME_UNKNOWN -> 504;
             default ->

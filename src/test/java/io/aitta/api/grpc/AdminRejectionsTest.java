@@ -434,7 +434,7 @@ class AdminRejectionsTest {
         var request = SetNodeZoneRequest.newBuilder().setNode("n1").setZone("z".repeat(70_000));
 
         rejected(() -> call(request.build()))
-                .with(Code.RESOURCE_EXHAUSTED, "REQUEST_TOO_LARGE")
+                .with(Code.INVALID_ARGUMENT, "REQUEST_TOO_LARGE")
                 .saying("at most 65536 bytes");
     }
 

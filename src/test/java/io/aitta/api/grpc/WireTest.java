@@ -105,7 +105,7 @@ class WireTest {
     void anOversizeMessageIsRejectedAndTheConnectionStaysOpen() {
         for (int size : new int[] {(2 << 20) + 1, 20 << 20}) {
             rejected(() -> raw(open.channel, "aitta.v1.Kv/Set", new byte[size]))
-                    .with(Code.RESOURCE_EXHAUSTED, "MESSAGE_TOO_LARGE")
+                    .with(Code.INVALID_ARGUMENT, "MESSAGE_TOO_LARGE")
                     .saying("aitta.limits.request-bytes");
         }
         serves();

@@ -176,11 +176,11 @@ class ApiServerTest {
                 .POST(HttpRequest.BodyPublishers.ofString("name=t"));
         rejected(server.send(form), 415, "INVALID_ARGUMENT", "", "Content-Type: application/json");
         String large = "{\"name\":\"" + "x".repeat(70_000) + "\"}";
-        rejected(server.post("/aitta/v1/tables", large), 413, "RESOURCE_EXHAUSTED", "", "larger than 65536 bytes");
+        rejected(server.post("/aitta/v1/tables", large), 413, "INVALID_ARGUMENT", "", "larger than 65536 bytes");
         var chunked = server.request("/aitta/v1/tables")
                 .header("Content-Type", "application/json")
                 .POST(HttpRequest.BodyPublishers.fromPublisher(HttpRequest.BodyPublishers.ofString(large)));
-        rejected(server.send(chunked), 413, "RESOURCE_EXHAUSTED", "", "larger than 65536 bytes");
+        rejected(server.send(chunked), 413, "INVALID_ARGUMENT", "", "larger than 65536 bytes");
     }
 
     @Test

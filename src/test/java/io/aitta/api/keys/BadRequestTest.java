@@ -100,7 +100,7 @@ class BadRequestTest {
                 .blaming("condition.value");
         String half = "v".repeat(524_288);
         rejected(() -> kv.set(set("k", half).setCondition(hasValue(half)).build()))
-                .with(Code.RESOURCE_EXHAUSTED, "REQUEST_TOO_LARGE")
+                .with(Code.INVALID_ARGUMENT, "REQUEST_TOO_LARGE")
                 .saying("1,048,576");
     }
 

@@ -158,7 +158,7 @@ class BatchServiceTest {
     @Test
     void tooManyBytesAreRejected() {
         rejected(() -> kv.multiSet(multiSet(List.of("a", "b", "c"), "v".repeat(400_000))))
-                .with(Code.RESOURCE_EXHAUSTED, "REQUEST_TOO_LARGE")
+                .with(Code.INVALID_ARGUMENT, "REQUEST_TOO_LARGE")
                 .saying("aitta.limits.request-bytes");
         assertThat(open.partitions.writes).isEmpty();
     }

@@ -6,6 +6,10 @@ import static io.aitta.api.Requests.get;
 import static io.aitta.api.Requests.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
+import java.util.EnumSet;
+import io.aitta.api.ApiException;
+import io.aitta.proto.v1.MultiDeleteRequest;
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
@@ -227,6 +231,33 @@ class KvServiceTest {
         rejected(() -> kv.set(set("k", "v").build()))
                 .with(Code.UNKNOWN, "OUTCOME_UNKNOWN")
                 .saying("the primary went away");
+    }
+
+    @Test
+    void anUnknownOutcomeIsToBeRetriedIfTheWriteHasARequestId() {
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(new WriteReply.Unknown("the primary went away"));
+        var withId = RequestHeader.newBuilder().setRequestId("id");
+
+        rejected(() -> kv.set(set("k", "v").setHeader(withId).build()))
+                .with(Code.UNAVAILABLE, "OUTCOME_UNKNOWN")
+                .toBeRetried();
+        var batch = MultiDeleteRequest.newBuilder().setHeader(withId).setTable(set("k", "v").getTable());
+        rejected(() -> kv.multiDelete(batch.addKeys(ByteString.copyFromUtf8("k")).build()))
+                .with(Code.UNAVAILABLE, "OUTCOME_UNKNOWN")
+                .saying("1 of 1 keys may not be written");
+    }
+
+    /** Reasons from 88 to 93 are those of client libraries. */
+    @Test
+    void exactlyTheErrorsThatARetryMayHelpHaveTheTwoCodesOfTheServiceConfig() {
+        for (ErrorReason reason : EnumSet.complementOf(EnumSet.of(ErrorReason.UNRECOGNIZED))) {
+            var error = ApiException.of(reason, "because");
+            boolean isRetried = List.of("UNAVAILABLE", "RESOURCE_EXHAUSTED").contains(error.code().name());
+            if (reason.getNumber() < 88 || reason.getNumber() > 93) {
+                assertThat(isRetried).as(reason.name()).isEqualTo(error.retryMillis() > 0);
+            }
+        }
     }
 
     @Test

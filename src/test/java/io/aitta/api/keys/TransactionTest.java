@@ -194,7 +194,7 @@ class TransactionTest {
                         .addThenOperations(operation)
                         .addThenOperations(operation)
                         .build()))
-                .with(Code.RESOURCE_EXHAUSTED, "REQUEST_TOO_LARGE")
+                .with(Code.INVALID_ARGUMENT, "REQUEST_TOO_LARGE")
                 .saying("1,048,576");
         assertThat(open.partitions.writes).isEmpty();
         assertThat(kv.transaction(transaction().addThenOperations(operation).build())

@@ -113,12 +113,13 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS -> 2;
+            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS, CLAIM_IS_UNCONDITIONAL -> 2;
             case KEEPS_PENDING_EFFECTS -> 3;
             case RESPONDS_BEFORE_COMMIT -> 4;
             case RESPONSES_LOST -> 5;
             case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 6;
             case FAILOVER_LOSES_LOCKS -> 8;
+            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 9;
             case SUSPENSION_UNSEEN -> 10;
             case EVALUATES_TOO_EARLY -> 19;
             case FAILS_CONDITION_WITHOUT_LEASE -> 23;

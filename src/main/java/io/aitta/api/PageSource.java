@@ -26,8 +26,15 @@ public final class PageSource {
      */
     public static <R, P extends MessageLite> Source<P, NotUsed> of(
             Supplier<R> open, Function<R, CompletionStage<Optional<P>>> next, Consumer<R> close, Reservation memory) {
+        // If the future that creates a resource fails after a cancellation, Pekko logs the rejection as an error.
+        return Source.lazySource(() -> pagesOf(open.get(), next, close, memory))
+                .mapMaterializedValue(started -> NotUsed.getInstance());
+    }
+
+    private static <R, P extends MessageLite> Source<P, NotUsed> pagesOf(
+            R opened, Function<R, CompletionStage<Optional<P>>> next, Consumer<R> close, Reservation memory) {
         Source<P, NotUsed> pages = Source.<P, R>unfoldResourceAsync(
-                () -> CompletableFuture.supplyAsync(open, Runnable::run),
+                () -> CompletableFuture.completedFuture(opened),
                 reader -> next.apply(reader).thenApply(page -> {
                     page.ifPresent(read -> memory.require(read.getSerializedSize()));
                     return page;

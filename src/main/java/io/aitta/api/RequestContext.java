@@ -27,6 +27,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +54,8 @@ public final class RequestContext {
      * applies.
      */
     private volatile RequestMetrics.@Nullable Kind kind;
+
+    private BooleanSupplier isCancelled = () -> false;
 
     private String clientAddress = "";
     private String clientName = "";
@@ -148,6 +151,16 @@ public final class RequestContext {
 
     RequestMetrics.Kind kind() {
         return requireNonNullElse(kind, operation().kind());
+    }
+
+    /** @param test cheap and thread-safe. Set it before the request is executed */
+    public void setCancelledWhen(BooleanSupplier test) {
+        isCancelled = test;
+    }
+
+    /** Whether nobody waits for the response any longer. A request of many steps checks this between them. */
+    public boolean isCancelled() {
+        return isCancelled.getAsBoolean();
     }
 
     /**

@@ -32,6 +32,7 @@ public record DataPlane(
         PartitionRouter router,
         NodeRpcClient calls,
         PubSub pubSub,
+        BulkReads bulkReads,
         ReplicaWiring wiring,
         ActorRef<ReplicaHost.Command> host) {
 
@@ -78,7 +79,7 @@ public record DataPlane(
         var entities = services.entities().apply(new LogWiring(wiring, router, pubSub.committed()));
         var host =
                 NodeSystem.spawn(system, new HostWiring(wiring).host(environment.entities(), entities), "replica-host");
-        return new DataPlane(router, calls, pubSub, wiring, host);
+        return new DataPlane(router, calls, pubSub, bulkReads, wiring, host);
     }
 
     /** Starts and removes replicas. Call it whenever the placements may have changed. */

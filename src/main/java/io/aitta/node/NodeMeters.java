@@ -14,6 +14,7 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.flow.ElectionQueue;
+import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.platform.health.Fault;
@@ -107,6 +108,10 @@ final class NodeMeters {
                 "Size of the writes that wait for the journal",
                 journal,
                 Journal::queuedBytes);
+    }
+
+    void ofScans(BulkReads reads) {
+        gauge("aitta.scans.open", "Snapshots that scans, counts and backups have open", reads, BulkReads::openScans);
     }
 
     /** {@link io.aitta.platform.security.Security#certificates} is asked on each scrape, so the metrics follow reloads. */

@@ -118,6 +118,7 @@ record Reporting(
         meters.ofCertificates(base.security()::certificates);
         meters.ofSecurityFiles(base::filesReport);
         meters.ofReplicas(replicas, resources.elections());
+        meters.ofScans(data.bulkReads());
         meters.ofLanes(resources.counters());
         meters.ofRetention(disk.retention());
         new SearchMeters(metrics.registry(), replicas).register();

@@ -41,6 +41,8 @@ public final class FakeScans {
     /** Called first for each scan. If it returns null, the scan is served as usual. */
     public volatile Function<Asked, ScanReply> onScan = ask -> null;
 
+    /** The response to a scan waits for this future. */
+    public volatile CompletableFuture<?> delay = CompletableFuture.completedFuture(null);
     /** The maximum number of rows in a page, even if a request allows more. */
     public volatile int pageRows = Integer.MAX_VALUE;
 
@@ -101,7 +103,8 @@ public final class FakeScans {
         var ask = new Asked(partition, query, level);
         asked.add(ask);
         var other = onScan.apply(ask);
-        return CompletableFuture.completedFuture(other != null ? other : respond(partition, query));
+        var reply = other != null ? other : respond(partition, query);
+        return delay.thenApply(over -> reply);
     }
 
     /** Returns the usual response to a scan, for {@link #onScan} hooks that do something after it. */

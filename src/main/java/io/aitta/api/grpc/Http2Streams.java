@@ -154,6 +154,11 @@ final class Http2Streams {
             return connection;
         }
 
+        /** Whether the stream was reset, or its connection is closed. */
+        boolean isCancelled() {
+            return reset.isDone() || account.isClosed();
+        }
+
         /** The account of the stream's connection. */
         Account account() {
             return account;

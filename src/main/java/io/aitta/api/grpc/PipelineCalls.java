@@ -133,10 +133,15 @@ final class PipelineCalls {
         call.context().addBytes(request.getSerializedSize());
         var memory = account.reserve();
         memory.requireOpen();
-        method.rpc.callUnary(request, call.chargedTo(memory)).whenComplete((response, failure) -> {
+        try {
+            method.rpc.callUnary(request, call.chargedTo(memory)).whenComplete((response, failure) -> {
+                memory.close();
+                open.complete(response, failure);
+            });
+        } catch (RuntimeException rejection) {
             memory.close();
-            open.complete(response, failure);
-        });
+            throw rejection;
+        }
     }
 
     private long nanos(PipelineCall request) {

@@ -19,6 +19,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.FlowShape;
@@ -40,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The streaming session closes when the client has closed its side and has all responses, when a message is too
  * large or cannot be decoded, or when the node stops or the token is revoked, and the calls in progress have completed.
  * A revoked client that does not read their responses loses them.
- * If the session closes earlier or the client cancels it, calls in progress continue, and their responses are dropped.
+ * If the session closes earlier or the client cancels it, calls in progress count as cancelled, and their responses are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
     /**
@@ -130,6 +131,8 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         private @Nullable ApiException closeError;
         /** Set when the stream has closed, so that no response can be sent. */
         private volatile boolean ended;
+
+        private final BooleanSupplier hasEnded = () -> ended;
 
         Logic() {
             super(shape);
@@ -308,6 +311,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                 return Optional.empty();
             }
             PendingCall call = calls.open(request, true, bytes, true, origin, this::responded);
+            call.context.setCancelledWhen(hasEnded);
             window.readsStarted(call.reads);
             return Optional.of(new OpenedCall(request, call));
         }

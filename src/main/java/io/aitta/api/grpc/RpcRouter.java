@@ -132,6 +132,7 @@ final class RpcRouter {
             rights = authorizer.authenticate(rpc.permission, request);
             rights.authenticate(stream.connection());
             rights.describeIn(context);
+            context.setCancelledWhen(stream::isCancelled);
             call = Call.of(request, settings.get(), context).by(rights.name());
             if (rpc.method.isClientStreaming()) {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));

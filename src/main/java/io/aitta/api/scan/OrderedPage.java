@@ -78,7 +78,8 @@ final class OrderedPage {
         }
         for (Row row : rows.descendingMap().values()) {
             if (!isBeyond(row.key())) {
-                if (rows.size() <= maxRows && bytes - row.bytes() < maxBytes) {
+                boolean needsOwnPage = row.isLarge() && rows.size() > 1;
+                if (rows.size() <= maxRows && bytes - row.bytes() < maxBytes && !needsOwnPage) {
                     break;
                 }
                 last = rows.lowerKey(row.key());

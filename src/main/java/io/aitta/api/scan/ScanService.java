@@ -33,7 +33,8 @@ import org.apache.pekko.stream.javadsl.Source;
  */
 public record ScanService(
         PartitionAccess partitions, Routing routing, LimitSettings limits, CollectionCodec collections) {
-    /** The approximate size of a page, which a scan holds in memory. It may exceed this by one row. */
+    /** The approximate size of a page, which a scan holds in memory. It may exceed this by one row, and a
+     * {@linkplain Row#isLarge large} row is alone in its page. */
     private static final int PAGE_BYTES = 512 << 10;
     /**
      * The page size of a streaming scan. Until the client reads a page, it is in memory twice: as rows and as encoded
@@ -70,7 +71,7 @@ public record ScanService(
 
         ScanStream(ScanRequest request, Call call) {
             this.request = request;
-            scan = new Scan(request, call.remainingNanos(), call.memory());
+            scan = new Scan(request, call.remainingNanos(), call);
         }
 
         CompletionStage<Optional<ScanResponse>> next() {
@@ -81,7 +82,7 @@ public record ScanService(
                         throw Cursor.replaced(routes);
                     }
                     close();
-                    scan = new Scan(request, scan.pageNanos, scan.memory);
+                    scan = new Scan(request, scan.pageNanos, scan.call);
                 }
                 return scan.next(deadlineNanos);
             });
@@ -94,7 +95,14 @@ public record ScanService(
 
     /** Serves one page of a scan. The client passes the response's cursor to get the next page. */
     public CompletionStage<ScanResponse> scanPage(ScanRequest request, Call call) {
-        return new Scan(request, 0, call.memory()).page(limits.requestBytes(), call.deadlineNanos());
+        var scan = new Scan(request, 0, call);
+        boolean isFirst = request.getCursor().isEmpty();
+        return scan.page(limits.requestBytes(), call.deadlineNanos()).whenComplete((page, failure) -> {
+            // Nobody will get the cursor. The snapshot of a later page stays, because its client may send it again.
+            if (isFirst && (failure != null || call.context().isCancelled())) {
+                scan.rows.releaseSnapshots();
+            }
+        });
     }
 
     /** The pages of one call. Request a page only after the previous one has completed. */
@@ -102,6 +110,7 @@ public record ScanService(
         /** The per-page timeout of a streaming scan. */
         private final long pageNanos;
 
+        private final Call call;
         private final Reservation memory;
         private final TableRoutes table;
         private final ResolvedRange part;
@@ -115,8 +124,9 @@ public record ScanService(
         private volatile boolean hasSentPage;
 
         /** @throws ApiException if the request is invalid */
-        Scan(ScanRequest request, long pageNanos, Reservation memory) {
-            this.memory = memory;
+        Scan(ScanRequest request, long pageNanos, Call call) {
+            this.call = call;
+            this.memory = call.memory();
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
             var range = ResolvedRange.of(request.getRange(), table, limits);
@@ -173,6 +183,7 @@ public record ScanService(
             private final Queue<ScanEntry> entries = new ConcurrentLinkedQueue<>();
 
             private long chargedBytes;
+            private final long begunNanos = System.nanoTime();
             private final long deadlineNanos;
             private int rowsLeft;
             private int bytesLeft;
@@ -186,9 +197,15 @@ public record ScanService(
 
             CompletionStage<ScanResponse> readMore() {
                 reads++;
+                var before = rows.cursor();
                 return rows.read(rowsLeft, bytesLeft, deadlineNanos)
                         .handle((found, failure) -> {
-                            if (failure == null) {
+                            if (failure == null
+                                    && !entries.isEmpty()
+                                    && found.stream().anyMatch(Row::isLarge)) {
+                                rows.rewindTo(before);
+                                return finish();
+                            } else if (failure == null) {
                                 return onRows(found);
                             }
                             // If an earlier read of this page succeeded, return the entries found so far. The next page
@@ -217,7 +234,9 @@ public record ScanService(
                         || isCut && !isShortMerge
                         || rowsLeft <= 0
                         || bytesLeft <= 0
-                        || reads >= MAX_READS) {
+                        || reads >= MAX_READS
+                        || System.nanoTime() - begunNanos >= Call.PROGRESS_INTERVAL.toNanos()
+                        || call.context().isCancelled()) {
                     return finish();
                 }
                 chargedBytes += bytes;

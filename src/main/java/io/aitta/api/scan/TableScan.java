@@ -171,6 +171,15 @@ public final class TableScan {
                 false);
     }
 
+    /** Takes back the last read, which began at {@code before}, a cursor without a snapshot. */
+    synchronized void rewindTo(Cursor before) {
+        var reached = cursor;
+        if (reached != null) {
+            reader.release(reached.partition(), reached.snapshot());
+        }
+        cursor = before;
+    }
+
     /** Releases the current snapshot. From now on, every read releases its snapshot as soon as it completes. */
     public synchronized void releaseSnapshots() {
         releasesSnapshots = true;

@@ -74,6 +74,9 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
                     ErrorReason.DEADLINE_EXCEEDED,
                     "the deadline passed before all keys with the hash tag were looked at");
         }
+        if (call.context().isCancelled()) {
+            throw ApiException.of(ErrorReason.CONNECTION_LOST, "the client has cancelled the call");
+        }
         return scan.read(PAGE_ROWS, PAGE_BYTES, call.deadlineNanos())
                 .thenCompose(rows -> visitor.apply(rows).thenCompose(done -> visitRest(scan, visitor)));
     }

@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import com.google.protobuf.CodedOutputStream;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.types.CollectionCodec;
@@ -19,14 +21,23 @@ final class WatchEvents {
     /** The approximate maximum size of the events in a response. A single event may be larger and is sent alone. */
     static final int RESPONSE_BYTES = 256 << 10;
 
+    /** Leaves space below gRPC's 4 MiB, and yet few clients will ever get an event in parts. */
+    private static final int WHOLE_EVENT_BYTES = 3 << 20;
+
     /** The form in which an event describes a change to a collection or to a large string. */
     enum Form {
         /** As elements or patches, for a watch. */
         ELEMENTS,
+        /** The same, for a client with gRPC's default limit: an event above {@link #WHOLE_EVENT_BYTES} is split. */
+        ELEMENTS_IN_PARTS,
         /** As stored rows, for a backup. */
         STORED_ROWS,
         /** As the command and the stored rows that it has written, for an export. */
-        WRITTEN_ROWS
+        WRITTEN_ROWS;
+
+        boolean isForWatch() {
+            return this == ELEMENTS || this == ELEMENTS_IN_PARTS;
+        }
     }
 
     private WatchEvents() {}
@@ -44,21 +55,47 @@ final class WatchEvents {
                 if (change.getIsSuperseded()) {
                     continue;
                 }
-                long size = change.getSerializedSize();
-                if (bytes > 0 && bytes + size > RESPONSE_BYTES) {
-                    responses.add(response.build());
-                    response.clear();
-                    bytes = 0;
-                }
                 var event = event(partition, entry.index(), entry.changes(), change, form, collections);
-                boolean hasTurn = form != Form.ELEMENTS && inTurn >= 0 && inTurn < writes.getChanges();
-                response.addEvents(
-                        hasTurn ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
-                bytes += size;
+                if (!form.isForWatch() && inTurn >= 0 && inTurn < writes.getChanges()) {
+                    event = event.toBuilder().setTurn(turnOf(writes)).build();
+                }
+                for (var part : form == Form.ELEMENTS_IN_PARTS ? partsOf(event) : List.of(event)) {
+                    long size = part.getSerializedSize();
+                    if (bytes > 0 && bytes + size > RESPONSE_BYTES) {
+                        responses.add(response.build());
+                        response.clear();
+                        bytes = 0;
+                    }
+                    response.addEvents(part);
+                    bytes += size;
+                }
             }
         }
         responses.add(response.build());
         return responses;
+    }
+
+    /** Spreads the fields of a large event over events that each fill a response. */
+    private static List<Event> partsOf(Event event) {
+        if (event.getFieldsCount() < 2 || event.getSerializedSize() <= WHOLE_EVENT_BYTES) {
+            return List.of(event);
+        }
+        var fields = event.getFieldsList();
+        var empty = event.toBuilder().clearFields().build();
+        var parts = new ArrayList<Event>();
+        for (int from = 0; from < fields.size(); ) {
+            int to = SizeLimits.fittingEnd(
+                    fields,
+                    from,
+                    field -> CodedOutputStream.computeMessageSize(Event.FIELDS_FIELD_NUMBER, field),
+                    RESPONSE_BYTES);
+            parts.add(empty.toBuilder()
+                    .addAllFields(fields.subList(from, to))
+                    .setHasMoreFields(to < fields.size())
+                    .build());
+            from = to;
+        }
+        return parts;
     }
 
     private static EventTurn turnOf(AppliedWrites writes) {

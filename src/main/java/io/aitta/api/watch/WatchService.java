@@ -28,7 +28,8 @@ public record WatchService(
      * @param slots the slots that may have keys of the span
      * @param from the token to resume from; empty to start at the current end of the logs
      */
-    record Watched(TableRoutes table, SlotRange slots, KeySpan span, Optional<WatchToken> from) {}
+    record Watched(
+            TableRoutes table, SlotRange slots, KeySpan span, Optional<WatchToken> from, WatchEvents.Form form) {}
 
     public Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
         var table = routing.now().table(request.getTable());
@@ -43,8 +44,10 @@ public record WatchService(
         var token = request.getToken().isEmpty()
                 ? Optional.<WatchToken>empty()
                 : Optional.of(WatchToken.decode(request.getToken(), table).only(slots));
+        // The Java client accepts responses of any size, and its users expect one event for each change.
+        var form = call.clientVersion() > 0 ? WatchEvents.Form.ELEMENTS : WatchEvents.Form.ELEMENTS_IN_PARTS;
         return Source.fromGraph(new WatchStage(
-                new Watched(table, slots, span, token),
+                new Watched(table, slots, span, token, form),
                 changes,
                 routing,
                 collections,

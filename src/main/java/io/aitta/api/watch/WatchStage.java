@@ -334,8 +334,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 watches.remove(watch);
                 memory.add(-PARTITION_BYTES);
             }
-            parts.addAll(
-                    WatchEvents.responses(watch.position.partition(), entries, WatchEvents.Form.ELEMENTS, collections));
+            parts.addAll(WatchEvents.responses(watch.position.partition(), entries, watched.form(), collections));
             partsBytes = unsent.bytes();
             readyBytes -= partsBytes;
             watch.unsent = null;

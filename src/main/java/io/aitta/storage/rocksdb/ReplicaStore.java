@@ -202,7 +202,8 @@ public interface ReplicaStore {
          * @param after start after this key; null to start at the beginning of the selection's span
          * @param wanted keys for which this is false are skipped
          * @param maxRows at least 1
-         * @param maxBytes approximate maximum size of keys and values; at least one row is returned, however large
+         * @param maxBytes approximate maximum size of keys and values; at least one row is returned, however large.
+         *     A {@linkplain Row#isLarge large} row begins a page
          * @param keysOnly leaves the bytes of strings empty
          * @param nowMillis keys that expired at or before this time are skipped
          */
@@ -292,8 +293,19 @@ public interface ReplicaStore {
      *     chunked string, and {@code value} has that row's value
      */
     record Row(ByteString key, @Nullable ByteString field, Value value) {
+        /** See {@link #isLarge}. */
+        static final int LARGE_BYTES = 1 << 20;
+
         public Row(ByteString key, Value value) {
             this(key, null, value);
+        }
+
+        /**
+         * Whether the row needs a page of its own. Beside other rows, a value of less than 4 MiB could make a response
+         * exceed gRPC's default limit.
+         */
+        public boolean isLarge() {
+            return value.bytes().length > LARGE_BYTES;
         }
 
         /** The size of the key and the value. */

@@ -91,7 +91,6 @@ final class RocksView implements ReplicaStore.View {
                 if (isFull || skipped == MAX_SKIPPED_ROWS || readBytes >= READ_BYTES) {
                     return new ReplicaStore.Page(rows, last);
                 }
-                last = key;
                 // The value of a filtered-out key still counts as read, but need not be copied.
                 var row = wanted.test(key) ? snapshot.value() : null;
                 readBytes += row == null ? snapshot.valueLength() : row.length;
@@ -99,14 +98,19 @@ final class RocksView implements ReplicaStore.View {
                 if (stored == null || Expiry.isExpired(stored, nowMillis)) {
                     skipped++;
                 } else {
+                    boolean hasValue = !keysOnly && !Chunks.isLargeBitmap(stored);
+                    if (hasValue && !rows.isEmpty() && Chunks.length(stored) > ReplicaStore.Row.LARGE_BYTES) {
+                        return new ReplicaStore.Page(rows, last);
+                    }
                     var value = Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
-                    if (!keysOnly && Chunks.isChunked(stored) && !Chunks.isLargeBitmap(stored)) {
+                    if (hasValue && Chunks.isChunked(stored)) {
                         value = assembled(key, stored);
                         readBytes += value.bytes().length;
                     }
                     rows.add(new ReplicaStore.Row(key, value));
                     bytes += key.size() + value.bytes().length;
                 }
+                last = key;
             }
             return new ReplicaStore.Page(rows, null);
         });

@@ -55,6 +55,16 @@ class FrameValidatorTest {
     }
 
     @Test
+    void keepalivePingsPassForDays() throws Http2Violation {
+        var validator = started();
+        var ping = ByteString.fromArray(frame(RawHttp2.PING, 0, 0, new byte[8]));
+
+        for (; nowNanos < TimeUnit.DAYS.toNanos(3); nowNanos += TimeUnit.SECONDS.toNanos(5)) {
+            assertThat(validator.add(ping).size()).isEqualTo(ping.size());
+        }
+    }
+
+    @Test
     void dataIsNotCopied() throws Http2Violation {
         var validator = started();
         byte[] first = join(frameHeader(16_384, DATA, 0, 1), new byte[10_000]);

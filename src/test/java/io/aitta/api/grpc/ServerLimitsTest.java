@@ -20,6 +20,7 @@ import io.aitta.proto.v1.PipelineResponse;
 import io.aitta.proto.v1.SetRequest;
 import io.grpc.Status.Code;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.Socket;
@@ -92,6 +93,35 @@ class ServerLimitsTest {
             idle.getOutputStream().write(PREFACE);
             idle.getOutputStream().write(new byte[] {0, 0, 0, 4, 0, 0, 0, 0, 0});
             drain(idle.getInputStream());
+        }
+    }
+
+    @Test
+    void pingsKeepAConnectionWithoutCallsOpen() throws Exception {
+        for (int attempt = 0; !survivesWithPings(); attempt++) {
+            assertThat(attempt).as("attempts that a stall has spoiled").isLessThan(10);
+        }
+    }
+
+    /** Pings for three idle timeouts. Returns false if the machine has stalled, so that the connection was idle. */
+    private static boolean survivesWithPings() throws Exception {
+        long begin = System.nanoTime();
+        long lastAcknowledgedPing = begin;
+        try (var client = new RawHttp2(connected())) {
+            client.start();
+            while (lastAcknowledgedPing - begin < 3 * IDLE.toNanos()) {
+                long sent = System.nanoTime();
+                client.send(RawHttp2.frame(RawHttp2.PING, 0, 0, RawHttp2.ascii("keep you")));
+                assertThat(client.next(RawHttp2.PING).text()).isEqualTo("keep you");
+                lastAcknowledgedPing = sent;
+                Thread.sleep(IDLE.toMillis() / 24);
+            }
+            return true;
+        } catch (IOException closed) {
+            if (System.nanoTime() - lastAcknowledgedPing < IDLE.toNanos()) {
+                throw closed;
+            }
+            return false;
         }
     }
 

@@ -3,7 +3,9 @@ package io.aitta.api.scan;
 import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
+import io.aitta.api.Call;
 import io.aitta.api.Eventually;
 import io.aitta.api.FakeScans;
 import io.aitta.api.FakeTopology;
@@ -11,7 +13,9 @@ import io.aitta.api.OpenServer;
 import io.aitta.api.StreamReader;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ScanEntry;
@@ -23,9 +27,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ScanTest {
@@ -277,6 +285,60 @@ class ScanTest {
     void aStreamReportsAnUnknownTableToo() {
         rejected(() -> stream(ScanRequest.newBuilder().setTable("nope").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
+    }
+
+    @Test
+    void aCancelledFirstPageReleasesItsSnapshot() {
+        put("{t}", 10);
+        scans.pageRows = 3;
+
+        cancelDuringFirstRead(stub -> stub.scanPage(tagged("t").build()));
+    }
+
+    @Test
+    void aCancelledPageReadsNoFurtherPartition() {
+        cancelDuringFirstRead(stub -> stub.scanPage(whole().build()));
+    }
+
+    @Test
+    void aCancelledCountStopsAndReleasesItsSnapshot() {
+        put("a{t}", 10);
+        scans.pageRows = 3;
+
+        cancelDuringFirstRead(stub -> stub.count(CountRequest.newBuilder()
+                .setTable("default")
+                .setRange(tagged("t").getRange())
+                .build()));
+    }
+
+    private void cancelDuringFirstRead(Function<KvGrpc.KvFutureStub, Future<?>> call) {
+        scans.delay = new CompletableFuture<>();
+        var response = call.apply(KvGrpc.newFutureStub(open.channel).withDeadlineAfter(30, TimeUnit.SECONDS));
+        Eventually.holds(() -> assertThat(scans.asked).hasSize(1));
+
+        response.cancel(true);
+        // This request follows the cancellation on the same connection.
+        kv.getTime(GetTimeRequest.getDefaultInstance());
+        scans.delay.complete(null);
+
+        Eventually.holds(() -> assertThat(open.admission.requests()).isZero());
+        assertThat(scans.asked).hasSize(1);
+        assertThat(scans.snapshots).isEmpty();
+    }
+
+    @Test
+    @Tag("slow")
+    void aPageThatIsSlowToFillIsSentInTimeForAProxy() {
+        scans.delay = new CompletableFuture<>();
+        var page = KvGrpc.newFutureStub(open.channel)
+                .withDeadlineAfter(30, TimeUnit.SECONDS)
+                .scanPage(whole().build());
+        Eventually.holds(() -> assertThat(scans.asked).hasSize(1));
+
+        scans.delay.completeOnTimeout(null, Call.PROGRESS_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+
+        assertThat(Futures.getUnchecked(page).getCursor().isEmpty()).isFalse();
+        assertThat(scans.asked).hasSize(1);
     }
 
     private void badRange(KeyRange.Builder range, String field, String saying) {

@@ -72,7 +72,8 @@ class WatchProgressTest {
 
     private void watch() {
         var span = KeySpan.ofPrefix(ByteString.copyFromUtf8("idle"));
-        var watched = new Watched(routing.now().table("default"), SlotRange.ALL, span, Optional.empty());
+        var watched = new Watched(
+                routing.now().table("default"), SlotRange.ALL, span, Optional.empty(), WatchEvents.Form.ELEMENTS);
         var stage = new WatchStage(
                 watched, open.changes, routing, ElementCodec.ALL_TYPES, Reservation.NONE, Duration.ofMillis(10));
         Source.fromGraph(stage).via(end.flow()).runForeach(seen::add, open.system);

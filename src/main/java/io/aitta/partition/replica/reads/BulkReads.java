@@ -126,6 +126,11 @@ public final class BulkReads implements BulkReader {
         return true;
     }
 
+    /** The number of snapshots that scans, counts and backups have open on this node. */
+    public int openScans() {
+        return openScans.size();
+    }
+
     private boolean isRunning(LocalReplica replica) {
         return replicas.get(replica.id()) == replica;
     }

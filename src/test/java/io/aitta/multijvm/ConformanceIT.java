@@ -34,7 +34,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs the service of docs/building/clients.md in all languages at once, on one cluster and through the same faults. The
- * programs are taken from the documentation, and the packages are installed from the files that a release has.
+ * programs are taken from the documentation, and the packages are installed from the files that a release has. The
+ * services' output is kept in {@code target/multijvm/conformance}.
  */
 @Tag("packaging")
 @Timeout(600)
@@ -44,7 +45,7 @@ class ConformanceIT {
     private static final Path NODE_PAGE = Path.of("client/node/README.md");
     private static final Path PROGRAMS = Path.of("src/test/resources/conformance");
     private static final Pattern REPORT = Pattern.compile("(?m)^total (\\d+) at (\\d+) in term (\\d+)\\n");
-    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final Duration LIMIT = Duration.ofSeconds(30);
 
     /** Each service counts visits to pages of its own. Several pages spread its writes over the partitions. */
     private static final int PAGES = 4;
@@ -73,8 +74,13 @@ class ConformanceIT {
     }
 
     @AfterEach
-    void stopServices() {
+    void stopServices() throws IOException {
         services.values().forEach(Program::close);
+        var logs = Files.createDirectories(Path.of("target", "multijvm", "conformance"));
+        for (var service : services.entrySet()) {
+            Program program = service.getValue();
+            Files.writeString(logs.resolve(service.getKey() + ".log"), program.output() + program.errors());
+        }
     }
 
     @Test
@@ -101,13 +107,15 @@ class ConformanceIT {
         cluster.kill(cluster.node(3));
         visitUntilAllHaveCaughtUp("n3 is killed");
 
-        String total = "total " + visits * PAGES * services.size() + " ";
-        awaitEach("reports the " + total, output -> output.contains(total));
+        var last = lastChanges();
+        awaitEach("sees the last visits", output -> last.stream().allMatch(output::contains));
         var table = cluster.client(LIMIT, cluster.allBut(cluster.node(3))).table("default");
         for (String key : keys()) {
             assertThat(table.get(key).await().orElseThrow().utf8()).as(key).isEqualTo("" + visits);
         }
         services.forEach(this::assertCompleteWatch);
+        String total = "total " + visits * keys().size() + " ";
+        awaitEach("reports the " + total, output -> output.contains(total));
         assertOneLeaderAtATime();
     }
 
@@ -193,7 +201,7 @@ class ConformanceIT {
             visit();
             TimeUnit.MILLISECONDS.sleep(50);
         }
-        var last = keys().stream().map(key -> key + " " + visits + "\n").toList();
+        var last = lastChanges();
         awaitEach("sees visit " + visits + " while " + state, output -> last.stream().allMatch(output::contains));
         stage.say("all services work while %s", state);
         // The next fault meets these writes, and events for which the watches have no token yet.
@@ -205,6 +213,10 @@ class ConformanceIT {
     private void visit() {
         visits++;
         services.forEach((name, program) -> IntStream.range(0, PAGES).forEach(page -> program.type(name + page)));
+    }
+
+    private List<String> lastChanges() {
+        return keys().stream().map(key -> key + " " + visits + "\n").toList();
     }
 
     private List<String> keys() {

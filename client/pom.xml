@@ -28,6 +28,8 @@
     <grpc.version>1.85.1</grpc.version>
     <protobuf.version>3.25.9</protobuf.version>
     <jspecify.version>1.0.1</jspecify.version>
+    <jackson.version>2.23.0</jackson.version>
+    <micrometer.version>1.18.0</micrometer.version>
   </properties>
 
   <dependencies>
@@ -36,6 +38,9 @@
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-stub</artifactId><version>${grpc.version}</version></dependency>
     <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>${jspecify.version}</version></dependency>
+    <!-- Only for JacksonCodec and MicrometerMetrics. An application that uses them declares these itself. -->
+    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>${jackson.version}</version><optional>true</optional></dependency>
+    <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>${micrometer.version}</version><optional>true</optional></dependency>
   </dependencies>
 
   <build>

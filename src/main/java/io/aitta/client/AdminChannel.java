@@ -76,7 +76,7 @@ final class AdminChannel extends Channel {
             public void halfClose() {
                 var message = (Message) request;
                 var call = new RetryableCall.Single<>(
-                        method, idempotency(method, message), message.toBuilder(), Function.<R>identity());
+                        method, idempotency(method, message), null, message.toBuilder(), Function.<R>identity());
                 R response = calls.begin(call, timeout(options)).await();
                 listener.onMessage(response);
                 listener.onClose(Status.OK, new Metadata());

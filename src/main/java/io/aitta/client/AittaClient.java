@@ -1,5 +1,10 @@
 package io.aitta.client;
 
+import io.grpc.ClientInterceptor;
+import java.util.ArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import org.jspecify.annotations.Nullable;
 import io.aitta.client.transport.Credentials;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
@@ -8,9 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -50,11 +53,15 @@ public final class AittaClient implements AutoCloseable {
      */
     public static final int DEFAULT_RETRIES_PER_SECOND = 200;
 
-    private final ScheduledExecutorService timer;
+    /** The default of {@link Builder#maxPendingCalls}. */
+    public static final int DEFAULT_MAX_PENDING_CALLS = 100_000;
+
+    private final ScheduledThreadPoolExecutor timer;
     private final Transport transport;
     private final Router router;
     private final RetryingInvoker calls;
     private final Sessions sessions = new Sessions();
+    private final Locks locks;
     private final Duration deadline;
     private final Duration commandDeadline;
 
@@ -64,15 +71,20 @@ public final class AittaClient implements AutoCloseable {
         var executor = new ThreadPoolExecutor(
                 2, 2, 5, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons("aitta-client-"));
         executor.allowCoreThreadTimeOut(true);
-        timer = Executors.newSingleThreadScheduledExecutor(daemons("aitta-client-timer-"));
-        transport = new Transport(builder.credentials, builder.pipelining, executor, timer);
+        timer = new ScheduledThreadPoolExecutor(1, daemons("aitta-client-timer-"));
+        timer.setRemoveOnCancelPolicy(true);
+        transport = new Transport(builder.credentials, builder.pipelining, builder.interceptors, executor, timer);
         router = new Router(builder.endpoints, builder.zone, System::nanoTime, transport::ping, transport::clusterIdAt);
         calls = new RetryingInvoker(
                 transport,
                 router,
                 new RetryBudget(builder.retriesPerSecond, System.nanoTime()),
                 timer,
-                () -> watchTopology(topology -> {}));
+                new Callbacks(builder.callbackExecutor, daemons("aitta-client-callback-")),
+                builder.metrics,
+                builder.maxPendingCalls,
+                () -> watchTopology(Runnable::run, topology -> {}));
+        locks = new Locks(calls, timer);
         deadline = builder.deadline;
         commandDeadline = builder.commandDeadline;
     }
@@ -87,7 +99,7 @@ public final class AittaClient implements AutoCloseable {
      */
     public AittaTable table(String name) {
         return new AittaTable(new TableScope(
-                name, calls, sessions, deadline, commandDeadline, Consistency.TABLE_DEFAULT, Acknowledgement.QUORUM));
+                name, calls, sessions, locks, deadline, commandDeadline, Consistency.TABLE_DEFAULT, Acknowledgement.QUORUM));
     }
 
     /**
@@ -116,7 +128,7 @@ public final class AittaClient implements AutoCloseable {
      * local one.
      */
     public AittaFuture<Instant> clusterTime() {
-        return calls.clusterTime(deadline);
+        return calls.begin(RetryingInvoker.clusterTime(), deadline);
     }
 
     /**
@@ -124,10 +136,14 @@ public final class AittaClient implements AutoCloseable {
      * A node's state can change without a new topology epoch. A slow listener may miss intermediate updates, but always
      * receives the latest.
      *
-     * @param listener called on a client thread, one call at a time
+     * @param listener called on the {@linkplain Builder#callbackExecutor callback executor}, one call at a time
      */
     public Watch watchTopology(Consumer<Topology> listener) {
-        var watch = new TopologyWatch(transport, router, timer, topology -> {
+        return watchTopology(calls.callbacks(), listener);
+    }
+
+    private Watch watchTopology(Executor executor, Consumer<Topology> listener) {
+        var watch = new TopologyWatch(transport, router, timer, executor, topology -> {
             calls.learn(topology);
             listener.accept(topology);
         });
@@ -135,9 +151,14 @@ public final class AittaClient implements AutoCloseable {
         return watch;
     }
 
-    /** Cancels all calls and watches; calls in flight fail. Idempotent, does not wait. */
+    /**
+     * Releases the client's locks, and cancels all calls and watches; calls in flight fail. A lease that is still held is
+     * first reported as {@linkplain Lease#lost lost}. Waits only if there are locks to release, and for at most 3 s.
+     * Idempotent.
+     */
     @Override
     public void close() {
+        locks.close();
         calls.close();
         transport.close();
         timer.shutdown();
@@ -174,6 +195,11 @@ public final class AittaClient implements AutoCloseable {
         private Duration commandDeadline = DEFAULT_COMMAND_DEADLINE;
         private int retriesPerSecond = DEFAULT_RETRIES_PER_SECOND;
         private boolean pipelining = true;
+        private int maxPendingCalls = DEFAULT_MAX_PENDING_CALLS;
+        private ClientMetrics metrics = ClientMetrics.NONE;
+        private final List<ClientInterceptor> interceptors = new ArrayList<>();
+        /** Null for the client's own pool. */
+        private @Nullable Executor callbackExecutor;
 
         private Builder() {}
 
@@ -270,6 +296,52 @@ public final class AittaClient implements AutoCloseable {
          */
         public Builder pipelining(boolean pipelining) {
             this.pipelining = pipelining;
+            return this;
+        }
+
+        /**
+         * Sets the executor for the callbacks of futures, and for listeners and subscribers. Requests and the renewal of
+         * locks never wait for it. The default is a pool of daemon threads that grows, up to 1,000, while callbacks
+         * block. That pool also runs whatever this executor rejects. The client does not shut the executor down.
+         *
+         * <p>{@code Runnable::run} runs callbacks on the client's own threads. That is the fastest choice, but a callback
+         * that blocks then stops the whole client.
+         */
+        public Builder callbackExecutor(Executor executor) {
+            callbackExecutor = executor;
+            return this;
+        }
+
+        /**
+         * Sets the limit on calls that are queued, in flight or waiting for a retry. Further calls fail at once with
+         * {@link AittaException.Rejected} and the reason OVERLOADED. Watches and locks do not count.
+         *
+         * @throws IllegalArgumentException if it is below 1
+         */
+        public Builder maxPendingCalls(int calls) {
+            if (calls < 1) {
+                throw new IllegalArgumentException("the limit on pending calls must be at least 1, not " + calls);
+            }
+            maxPendingCalls = calls;
+            return this;
+        }
+
+        /** Records the client's calls, for example with {@link MicrometerMetrics}. */
+        public Builder metrics(ClientMetrics metrics) {
+            this.metrics = metrics;
+            return this;
+        }
+
+        /**
+         * Adds a gRPC interceptor to all connections. As in gRPC, the last one that is added runs first. It runs on
+         * the client's own threads too, so it must not block.
+         *
+         * <p>An interceptor sees each attempt of a call, and the client's own calls, such as health checks. Key
+         * operations are messages of one long {@code Kv/Pipeline} call. To intercept each of them as a call, for
+         * example for tracing, turn {@link #pipelining} off.
+         */
+        public Builder interceptor(ClientInterceptor interceptor) {
+            interceptors.add(interceptor);
             return this;
         }
 

@@ -72,6 +72,17 @@ public abstract sealed class AittaException extends RuntimeException {
                         "an earlier attempt got no response, and the last one failed: " + getMessage(), this);
     }
 
+    /** Returns a copy with the current thread's stack trace. That of a client thread would not show who made the call. */
+    final AittaException withCurrentStack() {
+        String message = String.valueOf(getMessage());
+        if (this instanceof Rejected rejected) {
+            return new Rejected(rejected.kind, reason, message, retryAfter, rejected.metadata, getCause());
+        }
+        return this instanceof Unavailable
+                ? new Unavailable(reason, message, retryAfter, getCause())
+                : new OutcomeUnknown(message, getCause());
+    }
+
     /** The call had no effect. Retrying it unchanged will not help, unless the kind is {@link Kind#EXHAUSTED}. */
     public static final class Rejected extends AittaException {
         private static final long serialVersionUID = 1L;

@@ -5,44 +5,140 @@ import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The result of a call. {@link #await} waits for it. To continue without waiting, use the methods of
- * {@link CompletableFuture}. Callbacks then run on a client thread, and must not block it.
+ * {@link CompletableFuture}. Callbacks run on the {@linkplain AittaClient.Builder#callbackExecutor callback executor},
+ * or on an application thread that uses this future, and they may block. Waiting for this future does not need the
+ * executor, so it also works when all of the executor's threads are busy.
  *
  * <p>If a call does not succeed, its future fails with an {@link AittaException}, no later than shortly after the
  * deadline.
  */
 public final class AittaFuture<T> extends CompletableFuture<T> {
-    AittaFuture() {}
+    /** Completes on a client thread, so no code of the application may depend on it. */
+    private final CompletableFuture<?> call;
+    /** Returns the result, or throws the failure, once {@link #call} is done. */
+    private final Supplier<T> result;
+
+    private final Executor callbacks;
+    /** The threads that wait for the call. Such a thread completes this future itself, which saves a thread switch. */
+    private final AtomicInteger waiters = new AtomicInteger();
+
+    private AittaFuture(CompletableFuture<?> call, Supplier<T> result, Executor callbacks) {
+        this.call = call;
+        this.result = result;
+        this.callbacks = callbacks;
+    }
+
+    /** Returns the future through which the application gets the outcome of a call. */
+    static <T> AittaFuture<T> of(CompletableFuture<T> call, Executor callbacks) {
+        return new AittaFuture<>(call, call::join, callbacks).followCall();
+    }
 
     static <T> AittaFuture<T> completed(T response) {
-        var future = new AittaFuture<T>();
-        future.complete(response);
-        return future;
+        return of(CompletableFuture.completedFuture(response), Runnable::run);
     }
 
     /** Returns a failed future for a call with invalid arguments. Nothing was sent. */
     static <T> AittaFuture<T> rejected(ErrorReason reason, String message) {
-        var future = new AittaFuture<T>();
-        future.completeExceptionally(new Rejected(Rejected.Kind.BAD_INPUT, reason, message));
-        return future;
+        return of(
+                CompletableFuture.<T>failedFuture(new Rejected(Rejected.Kind.BAD_INPUT, reason, message)),
+                Runnable::run);
+    }
+
+    /** @param convert runs where callbacks run, possibly twice. It may throw an {@link AittaException} */
+    <U> AittaFuture<U> map(Function<T, U> convert) {
+        return new AittaFuture<>(call, () -> convert.apply(result.get()), callbacks).followCall();
+    }
+
+    private AittaFuture<T> followCall() {
+        if (call.isDone()) {
+            publish();
+        } else {
+            call.whenComplete((response, failure) -> {
+                if (waiters.get() == 0 && !isDone()) {
+                    callbacks.execute(this::publish);
+                }
+            });
+        }
+        return this;
+    }
+
+    private void publish() {
+        if (!isDone()) {
+            try {
+                complete(result.get());
+            } catch (RuntimeException | Error e) {
+                completeExceptionally(AittaException.of(e));
+            }
+        }
     }
 
     /**
      * Waits for the result. An interrupt aborts the wait but not the call: the outcome is unknown then, and the thread
      * stays interrupted.
      *
-     * @throws AittaException if the call did not succeed
+     * @throws AittaException if the call did not succeed. It has the stack trace of the calling thread
      */
     public T await() {
         try {
             return get();
         } catch (ExecutionException e) {
-            throw AittaException.of(e);
+            throw AittaException.of(e).withCurrentStack();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new OutcomeUnknown("interrupted while waiting for the response", e);
+        }
+    }
+
+    @Override
+    public T get() throws InterruptedException, ExecutionException {
+        try {
+            beginWait().get();
+        } finally {
+            endWait();
+        }
+        return super.get();
+    }
+
+    @Override
+    public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
+        try {
+            beginWait().get(timeout, unit);
+        } finally {
+            endWait();
+        }
+        return super.get();
+    }
+
+    @Override
+    public T join() {
+        try {
+            beginWait().join();
+        } finally {
+            endWait();
+        }
+        return super.join();
+    }
+
+    /** Returns a future that succeeds when the call is done, or when the application completes or cancels this one. */
+    private CompletableFuture<?> beginWait() {
+        waiters.incrementAndGet();
+        return anyOf(this, call).handle((response, failure) -> true);
+    }
+
+    private void endWait() {
+        // Leave first and check second: a call that completes after the check then finds no waiter, and uses the executor.
+        waiters.decrementAndGet();
+        if (call.isDone()) {
+            publish();
         }
     }
 }

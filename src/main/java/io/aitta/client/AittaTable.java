@@ -79,6 +79,16 @@ public final class AittaTable {
         return new AittaTable(scope.withAcknowledgement(acknowledgement));
     }
 
+    /** Returns a view of this table with text keys, and with values that this codec converts. */
+    public <V> TypedTable<String, V> typed(Codec<V> values) {
+        return typed(Codec.string(), values);
+    }
+
+    /** Returns a view of this table with keys and values that these codecs convert. */
+    public <K, V> TypedTable<K, V> typed(Codec<K> keys, Codec<V> values) {
+        return new TypedTable<>(this, keys, values);
+    }
+
     /** Watches all changes from now on. The feed may start with slightly older changes. Close it after use. */
     public ChangeFeed watch(WatchTarget target) {
         return watch(target, ByteString.EMPTY);
@@ -95,7 +105,7 @@ public final class AittaTable {
 
     /** Returns the distributed lock that is stored under this key. */
     public Mutex mutex(String name) {
-        return new Mutex(this, name, Mutex.DEFAULT_LEASE, "");
+        return new Mutex(scope, utf8(name), Mutex.DEFAULT_LEASE, "");
     }
 
     /** Returns the leader election that is stored under this key. */
@@ -350,7 +360,7 @@ public final class AittaTable {
      * {@linkplain ScanOptions#ordered ordered}. Close the scan after use.
      */
     public Scan scan(KeyRange range, ScanOptions options) {
-        return new Scan(this, range, options);
+        return new Scan(this, range, options, scope.calls().callbacks());
     }
 
     /**

@@ -1,5 +1,8 @@
 package io.aitta.client;
 
+import java.util.concurrent.Executor;
+import java.util.concurrent.Flow;
+import java.util.function.Function;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
@@ -15,7 +18,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,11 +35,13 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>Take changes with {@link #next}, {@link #take} or {@link #poll}, one caller at a time, or let {@link #forEach}
- * push them. A feed that fails delivers the changes it has, and then fails every call with the same
+ * or {@link #subscribe} push them. Listeners, subscribers and the callbacks of stages run on the {@linkplain
+ * AittaClient.Builder#callbackExecutor callback executor}.
+ * A feed that fails delivers the changes it has, and then fails every call with the same
  * {@link AittaException}: TABLE_NOT_FOUND if the table was dropped; TOKEN_EXPIRED if the changes after its token are no
  * longer kept (see {@link AittaException.Rejected#oldestToken}). Thread-safe.
  */
-public final class ChangeFeed implements AutoCloseable {
+public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
     /** The maximum number of responses that are read ahead. */
     private static final int WINDOW = 3;
 
@@ -49,6 +53,7 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     private final ResumableStream<WatchRequest, WatchResponse> stream;
+    private final Executor callbacks;
 
     @GuardedBy("this")
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
@@ -62,18 +67,23 @@ public final class ChangeFeed implements AutoCloseable {
     /** Completed when changes arrive; null if no caller is waiting. */
     @GuardedBy("this")
     private @Nullable CompletableFuture<Void> waiting;
+    /** Tells the subscriber that changes have arrived, or that the feed has failed; null if there is no subscriber. */
+    @GuardedBy("this")
+    private @Nullable Runnable wakeSubscriber;
     /** Why the feed has failed; null if it has not. */
     @GuardedBy("this")
     private @Nullable AittaException failure;
 
     /** Starts the feed. */
     ChangeFeed(String table, WatchTarget target, ByteString token, RetryingInvoker calls) {
+        this.callbacks = calls.callbacks();
         this.received = token;
         this.delivered = token;
         this.stream = calls.follow(
                 KvGrpc.getWatchMethod(),
                 () -> target.request(table).setToken(received).build(),
                 target.place(table),
+                Router.Preference.NEAREST,
                 new Incoming());
         stream.request(WINDOW);
         stream.start();
@@ -146,7 +156,7 @@ public final class ChangeFeed implements AutoCloseable {
         synchronized (this) {
             while (batches.isEmpty()) {
                 if (failure != null) {
-                    throw failure;
+                    throw failure.withCurrentStack();
                 }
                 long left = TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
                 if (left <= 0) {
@@ -181,48 +191,55 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Delivers every change to a listener, on a client thread. The listener must not block it, because other feeds and
-     * calls need it too.
+     * Delivers every change to a listener, one at a time. While the listener blocks, only this feed waits.
      *
-     * @return fails when the feed fails. If the listener throws, the feed is closed and this fails with the same
-     *     exception
+     * @return fails when the feed fails or is closed. If the listener throws, the feed is closed and this fails with the
+     *     same exception
      */
     public CompletionStage<Void> forEach(Consumer<Change> listener) {
         var end = new CompletableFuture<Void>();
-        deliver(listener, end);
+        subscribe(new Flow.Subscriber<Change>() {
+            @Override
+            public void onSubscribe(Flow.Subscription subscription) {
+                end.whenComplete((unused, why) -> subscription.cancel());
+                subscription.request(Long.MAX_VALUE);
+            }
+
+            @Override
+            public void onNext(Change change) {
+                try {
+                    listener.accept(change);
+                } catch (RuntimeException | Error thrown) {
+                    close();
+                    end.completeExceptionally(thrown);
+                }
+            }
+
+            @Override
+            public void onError(Throwable why) {
+                end.completeExceptionally(why);
+            }
+
+            @Override
+            public void onComplete() {
+                end.completeExceptionally(closedFeed());
+            }
+        });
         return end;
     }
 
     /**
-     * Delivers changes until the feed fails. It loops while changes are available at once, because recursing from the
-     * callback would overflow the stack.
+     * Delivers the changes to a subscriber, as it requests them. The {@link #token} follows the delivered changes.
+     * Cancelling the subscription closes the feed, and closing the feed completes the subscription. A feed has one
+     * subscriber; any other gets an {@link IllegalStateException}.
      */
-    private void deliver(Consumer<Change> listener, CompletableFuture<Void> end) {
-        boolean mine = true;
-        while (mine && !end.isDone()) {
-            // The callback may run on this thread or later on another. Whichever of the loop and the callback gets to
-            // this flag second continues the delivery.
-            var first = new AtomicBoolean(true);
-            arrival().whenComplete((arrived, failed) -> {
-                try {
-                    if (failed == null) {
-                        // Deliver one at a time, because the listener may save the token after each change.
-                        for (var next = poll(Duration.ZERO); next.isPresent(); next = poll(Duration.ZERO)) {
-                            listener.accept(next.get());
-                        }
-                    } else {
-                        end.completeExceptionally(AittaException.of(failed));
-                    }
-                } catch (RuntimeException thrown) {
-                    close();
-                    end.completeExceptionally(thrown);
-                }
-                if (!first.compareAndSet(true, false)) {
-                    deliver(listener, end);
-                }
-            });
-            mine = !first.compareAndSet(true, false);
-        }
+    @Override
+    public void subscribe(Flow.Subscriber<? super Change> subscriber) {
+        subscribe(subscriber, Function.identity());
+    }
+
+    <T> void subscribe(Flow.Subscriber<? super T> subscriber, Function<Change, T> convert) {
+        PullSubscription.start(new Outgoing(), convert, subscriber, callbacks);
     }
 
     /**
@@ -238,46 +255,101 @@ public final class ChangeFeed implements AutoCloseable {
     @Override
     public void close() {
         stream.close();
-        fail(new Unavailable(ErrorReason.FEED_CLOSED, "the feed is closed"));
+        fail(closedFeed());
+    }
+
+    private static Unavailable closedFeed() {
+        return new Unavailable(ErrorReason.FEED_CLOSED, "the feed is closed");
     }
 
     private void fail(AittaException why) {
-        CompletableFuture<Void> waited;
         synchronized (this) {
-            if (failure == null) {
-                failure = why;
+            if (failure != null) {
+                return;
             }
+            failure = why;
+        }
+        if (!standing.isDone()) {
+            callbacks.execute(() -> standing.completeExceptionally(why));
+        }
+        wakeReaders(why);
+    }
+
+    /** @param why null if changes have arrived */
+    private void wakeReaders(@Nullable AittaException why) {
+        CompletableFuture<Void> waited;
+        Runnable subscriber;
+        synchronized (this) {
             waited = waiting;
             waiting = null;
+            subscriber = wakeSubscriber;
             notifyAll();
         }
-        standing.completeExceptionally(why);
         if (waited != null) {
-            waited.completeExceptionally(why);
+            callbacks.execute(why == null ? () -> waited.complete(null) : () -> waited.completeExceptionally(why));
+        }
+        if (subscriber != null) {
+            subscriber.run();
         }
     }
 
-    /** Handles watch responses. */
+    /** The feed as its subscriber sees it. */
+    private final class Outgoing implements PullSubscription.Source<Change> {
+        @Override
+        public void open(Runnable onChange) {
+            synchronized (ChangeFeed.this) {
+                if (wakeSubscriber != null) {
+                    throw new IllegalStateException("the feed already has a subscriber");
+                }
+                wakeSubscriber = onChange;
+            }
+        }
+
+        @Override
+        public boolean isExhausted() {
+            synchronized (ChangeFeed.this) {
+                if (failure == null || !batches.isEmpty()) {
+                    return false;
+                }
+                if (failure.reason() != ErrorReason.FEED_CLOSED) {
+                    throw failure;
+                }
+                return true;
+            }
+        }
+
+        @Override
+        public @Nullable Change poll() {
+            synchronized (ChangeFeed.this) {
+                if (batches.isEmpty()) {
+                    return null;
+                }
+            }
+            return ChangeFeed.this.poll(Duration.ZERO).orElse(null);
+        }
+
+        @Override
+        public void close() {
+            ChangeFeed.this.close();
+        }
+    }
+
+    /** Handles watch responses. One without events reports progress: it only advances the token. */
     private final class Incoming implements ResumableStream.Handler<WatchResponse> {
         @Override
         public void next(WatchResponse response) {
             var changes = new ArrayList<Change>(response.getEventsCount());
             response.getEventsList().forEach(event -> changes.add(Change.of(event)));
-            CompletableFuture<Void> waited = null;
             synchronized (ChangeFeed.this) {
                 enqueue(response.getToken(), changes);
-                if (!changes.isEmpty()) {
-                    waited = waiting;
-                    waiting = null;
-                }
-                ChangeFeed.this.notifyAll();
             }
-            standing.complete(null);
+            if (!standing.isDone()) {
+                callbacks.execute(() -> standing.complete(null));
+            }
             if (changes.isEmpty()) {
                 stream.request(1);
-            }
-            if (waited != null) {
-                waited.complete(null);
+            } else {
+                wakeReaders(null);
             }
         }
 

@@ -1,8 +1,11 @@
 package io.aitta.client;
 
+import io.aitta.proto.v1.LockingGrpc;
+import io.aitta.proto.v1.ObserveRequest;
+import io.aitta.proto.v1.ObserveResponse;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 import com.google.protobuf.ByteString;
-import io.aitta.proto.v1.GetRequest;
-import io.aitta.proto.v1.KvGrpc;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +29,7 @@ public final class Election {
     private final Mutex mutex;
 
     Election(TableScope scope, ByteString key, Mutex mutex) {
-        this.scope = scope.withConsistency(Consistency.STRONG);
+        this.scope = scope;
         this.key = key;
         this.mutex = mutex;
     }
@@ -46,57 +49,102 @@ public final class Election {
      * is elected, or until 10 s after the end of its lease.
      */
     public AittaFuture<Optional<String>> leader() {
-        return scope.begin(
-                KvGrpc.getGetMethod(), key, GetRequest.newBuilder().setKey(key), reply -> Results.found(reply)
-                        .map(value -> LockClaim.parse(value.bytes()).holder()));
+        var leader = new CompletableFuture<Optional<String>>();
+        var observer = new Observer(leader, Runnable::run, leader::complete);
+        var timeout = scope.locks().schedule(observer::timeOut, RetryingInvoker.nanos(scope.deadline()));
+        leader.whenComplete((found, failure) -> timeout.cancel(false));
+        observer.start();
+        return AittaFuture.of(leader, scope.calls().callbacks());
     }
 
     /**
-     * Reports the current {@link #leader}, and then each change. The listener runs on a client thread, and must not block.
+     * Reports the current {@link #leader}, and then each change. A leader that resigns at once, or a brief time without
+     * a leader, may be left out. The observation continues while the cluster is unavailable.
      *
-     * @return a future that the caller cancels to stop observing. It fails if the first read, the watch or the listener
-     *     fails
+     * @param listener runs on the {@linkplain AittaClient.Builder#callbackExecutor callback executor}, one call at a time
+     * @return a future that the caller cancels to stop observing. It fails if a node rejects the observation, if the
+     *     listener throws, or when the client is closed
      */
     public CompletableFuture<Void> observe(Consumer<Optional<String>> listener) {
-        var table = new AittaTable(scope);
-        var feed = table.watch(WatchTarget.key(key));
-        var observing = feed.standing()
-                .thenCompose(unused -> table.get(key))
-                .thenCompose(current -> feed.forEach(new Observer(listener, current)))
-                .toCompletableFuture();
-        observing.whenComplete((unused, failure) -> feed.close());
+        var observing = new CompletableFuture<Void>();
+        new Observer(observing, scope.calls().callbacks(), listener).start();
         return observing;
     }
 
-    /**
-     * Passes changes of leadership to the listener. It skips lease renewals, and changes that the feed delivers twice.
-     */
-    private static final class Observer implements Consumer<Change> {
+    /** Passes changes of leadership to a listener, until a future is done. It skips heartbeats. */
+    private final class Observer implements ResumableStream.Handler<ObserveResponse> {
+        private final CompletableFuture<?> end;
+        private final Executor executor;
         private final Consumer<Optional<String>> listener;
-        private Optional<LockClaim> leader;
-        private long version;
+        private final ResumableStream<ObserveRequest, ObserveResponse> stream;
 
-        Observer(Consumer<Optional<String>> listener, Optional<VersionedValue> current) {
+        /** The response that the listener got last; null before the first. */
+        private volatile @Nullable ObserveResponse reported;
+
+        private volatile AittaException lastFailure = Locks.noResponse();
+
+        Observer(CompletableFuture<?> end, Executor executor, Consumer<Optional<String>> listener) {
+            this.end = end;
+            this.executor = executor;
             this.listener = listener;
-            version = current.map(VersionedValue::version).orElse(0L);
-            leader = current.map(VersionedValue::bytes).map(LockClaim::parse);
-            listener.accept(leader.map(LockClaim::holder));
+            var request = ObserveRequest.newBuilder().setTable(scope.table()).setKey(key).build();
+            var place = new Router.Place(scope.table(), key.toByteArray());
+            stream = scope.calls()
+                    .follow(LockingGrpc.getObserveMethod(), () -> request, place, Router.Preference.PRIMARY, this);
+        }
+
+        void start() {
+            end.whenComplete((unused, failure) -> stream.close());
+            stream.request(1);
+            stream.start();
+        }
+
+        void timeOut() {
+            fail(lastFailure);
         }
 
         @Override
-        public void accept(Change change) {
-            if (change.version() > version && change.kind() != Change.Kind.EXPIRY_CHANGED) {
-                version = change.version();
-                report(change.kind() == Change.Kind.SET ? Optional.of(change.value()) : Optional.empty());
+        public void next(ObserveResponse response) {
+            if (response.equals(reported)) {
+                stream.request(1);
+            } else {
+                reported = response;
+                executor.execute(() -> report(response));
             }
         }
 
-        private void report(Optional<ByteString> value) {
-            var claim = value.map(LockClaim::parse);
-            if (!claim.equals(leader)) {
-                leader = claim;
-                listener.accept(claim.map(LockClaim::holder));
+        private void report(ObserveResponse response) {
+            try {
+                if (!end.isDone()) {
+                    listener.accept(response.hasClaim() ? Optional.of(response.getClaim().getHolder()) : Optional.empty());
+                    stream.request(1);
+                }
+            } catch (RuntimeException | Error thrown) {
+                end.completeExceptionally(thrown);
             }
+        }
+
+        @Override
+        public Duration maxSilence(boolean isFirst) {
+            return Locks.maxSilence(isFirst, scope.deadline());
+        }
+
+        @Override
+        public boolean shouldResume(AittaException why) {
+            lastFailure = why;
+            if (why.retryAfter().isEmpty()) {
+                fail(Locks.explained(why));
+            }
+            return why.retryAfter().isPresent();
+        }
+
+        @Override
+        public void closed() {
+            fail(Locks.clientClosed());
+        }
+
+        private void fail(AittaException why) {
+            executor.execute(() -> end.completeExceptionally(why));
         }
     }
 }

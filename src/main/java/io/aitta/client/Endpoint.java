@@ -8,7 +8,8 @@ import java.util.List;
 /**
  * The address of a node's gRPC port.
  *
- * @param host a name or an address; an IPv6 address without its brackets
+ * @param host a name or an address; an IPv6 address without its brackets. A name may have underscores, but the JDK
+ *     cannot verify a TLS certificate for such a name
  * @param port 1 to 65,535
  */
 public record Endpoint(String host, int port) {
@@ -18,10 +19,11 @@ public record Endpoint(String host, int port) {
         }
     }
 
-    /** Returns whether the host has a valid form: names have only letters, digits, '-' and '.'. */
+    /** Returns whether the host has a valid form: names have only letters, digits, '-', '_' and '.'. */
     private static boolean isHost(String host) {
         try {
-            return new URI(null, null, host, 1, null, null, null).getHost() != null;
+            // URI rejects the underscores that Docker Compose puts into names.
+            return new URI(null, null, host.replace('_', 'x'), 1, null, null, null).getHost() != null;
         } catch (URISyntaxException notAHost) {
             return false;
         }

@@ -1,5 +1,9 @@
 package io.aitta.client;
 
+import io.aitta.proto.v1.Compare;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
+import org.jspecify.annotations.Nullable;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -11,34 +15,60 @@ import java.util.concurrent.TimeUnit;
  * is closed or lost. Thread-safe.
  *
  * <p>The lease is renewed after each fifth of its duration. The holder considers it lost once four fifths of the
- * duration have passed since the last successful renewal was <em>sent</em>, whereas other contenders wait for the whole
- * duration after they have <em>seen</em> that renewal. The last fifth is the holder's time to stop, and covers the
+ * duration have passed since the last successful renewal was <em>sent</em>, whereas the nodes wait for the whole
+ * duration after they have <em>received</em> that renewal. The last fifth is the holder's time to stop, and covers the
  * drift between the clocks.
  */
 public final class Lease implements AutoCloseable {
-    private final AittaTable table;
-    private final String key;
-    private final LockClaim claim;
+    private enum State {
+        HELD,
+        LOST,
+        CLOSED
+    }
+
+    private final TableScope scope;
+    private final Locks.Claimed claim;
     private final long token;
+    private final Compare ifHeld;
     private final long fifthNanos;
     private final CompletableFuture<Void> lost = new CompletableFuture<>();
+    /** Completes when the callbacks of {@link #lost} have returned. */
+    private final CompletableFuture<Void> lossHandled = new CompletableFuture<>();
 
+    @GuardedBy("this")
+    private State state = State.HELD;
+
+    /** When the last successful renewal was sent. */
     @GuardedBy("this")
     private long renewedNanos;
 
     @GuardedBy("this")
-    private boolean ended;
+    private long nextRenewalNanos;
 
-    /** @param sentNanos the {@link System#nanoTime} at which the write that acquired the lock was sent */
-    Lease(AittaTable table, String key, LockClaim claim, long token, long sentNanos) {
-        this.table = table;
-        this.key = key;
+    /** The next run of {@link #tick}; null before {@link #keepAlive}. */
+    @GuardedBy("this")
+    private @Nullable Future<?> nextTick;
+
+    /** @param sentNanos the {@link System#nanoTime} from which the lease counts */
+    Lease(TableScope scope, Locks.Claimed claim, long token, Compare ifHeld, long sentNanos) {
+        this.scope = scope;
         this.claim = claim;
         this.token = token;
-        fifthNanos = claim.lease().toNanos() / 5;
+        this.ifHeld = ifHeld;
+        fifthNanos = TimeUnit.MILLISECONDS.toNanos(claim.claim().getLeaseMillis()) / 5;
         renewedNanos = sentNanos;
-        after(sentNanos + fifthNanos - System.nanoTime(), this::renew);
-        after(remainingNanos(), this::checkExpiry);
+        nextRenewalNanos = sentNanos + fifthNanos;
+    }
+
+    /**
+     * Starts the renewals.
+     *
+     * @throws AittaException.Unavailable if the client is closed
+     */
+    Lease keepAlive() {
+        scope.locks().track(claim, this::revoke);
+        tick();
+        return this;
     }
 
     /**
@@ -52,10 +82,13 @@ public final class Lease implements AutoCloseable {
 
     /** Whether the lock is still held. Once false, it stays false. Needs no request. */
     public synchronized boolean isHeld() {
-        return !ended && remainingNanos() > 0;
+        return state == State.HELD && remainingNanos() > 0;
     }
 
-    /** Completes, on a thread of its own, when the lock is lost. Does not complete if the lease was closed before. */
+    /**
+     * Completes when the lock is lost, or when the client is closed. Does not complete if the lease was closed before.
+     * Callbacks run on a thread of their own, so that a busy callback executor cannot delay them.
+     */
     public CompletionStage<Void> lost() {
         return lost.minimalCompletionStage();
     }
@@ -65,53 +98,80 @@ public final class Lease implements AutoCloseable {
      * the same hash tag as the lock's name.
      */
     public Transaction.Builder ifHeld() {
-        return Transaction.builder().when(key, isOwn());
+        return Transaction.builder().when(ifHeld);
     }
 
     /**
-     * Releases the lock, or resigns as leader. Idempotent, and harmless after the lock was lost.
+     * Releases the lock, or resigns as leader. Idempotent. An interrupt does not abort it, and the thread stays
+     * interrupted. After the lock was lost, it never throws, and waits for at most a second.
      *
-     * @throws AittaException if the cluster has not confirmed the release. The lock then becomes free when the lease
-     *     expires
+     * @throws AittaException if the lock was held, and the cluster has not confirmed the release. The lock then becomes
+     *     free when the lease expires
      */
     @Override
     public void close() {
+        boolean wasHeld;
         synchronized (this) {
-            ended = true;
+            if (state == State.CLOSED) {
+                return;
+            }
+            wasHeld = isHeld();
+            if (!wasHeld) {
+                lose();
+            }
+            end(State.CLOSED);
         }
-        table.delete(key, DeleteOptions.DEFAULT.onlyIf(isOwn())).await();
+        var released = scope.locks().release(claim, scope.deadline());
+        try {
+            (wasHeld ? released : Locks.settled(released, Locks.COURTESY_WAIT)).join();
+        } catch (CompletionException e) {
+            throw AittaException.of(e).withCurrentStack();
+        }
     }
 
-    private Condition isOwn() {
-        return Condition.hasValue(claim.text());
+    /** Ends the lease because the client is closing. The holder gets a moment to stop before the lock is released. */
+    private CompletableFuture<?> revoke() {
+        synchronized (this) {
+            lose();
+        }
+        return Locks.settled(lossHandled, Locks.COURTESY_WAIT)
+                .thenCompose(handled -> scope.locks().release(claim, scope.deadline()));
     }
 
     /**
-     * Sends a renewal and schedules the next one. A failed renewal needs no handling: either a later one succeeds, or
-     * the lease expires.
+     * Notices the expiry, or sends the renewal that is due. A failed renewal needs no handling: either a later one
+     * succeeds, or the lease expires.
      */
-    private void renew() {
-        if (isHeld()) {
-            after(fifthNanos, this::renew);
-            long sentNanos = System.nanoTime();
-            claim.write(table.withDeadline(Duration.ofNanos(2 * fifthNanos)), key, isOwn())
-                    .thenAccept(result -> renewed(result.applied(), sentNanos));
+    private void tick() {
+        long now = System.nanoTime();
+        boolean isDue;
+        synchronized (this) {
+            if (!isHeld()) {
+                lose();
+                return;
+            }
+            isDue = now - nextRenewalNanos >= 0;
+            if (isDue) {
+                nextRenewalNanos = now + fifthNanos;
+            }
+            nextTick = scope.locks().schedule(this::tick, Math.min(nextRenewalNanos - now, remainingNanos()));
+        }
+        if (isDue) {
+            scope.locks()
+                    .renew(claim, Duration.ofNanos(2 * fifthNanos))
+                    .whenComplete((response, failure) -> {
+                        if (failure == null) {
+                            renewed(response.getHeld(), now);
+                        }
+                    });
         }
     }
 
-    private synchronized void renewed(boolean applied, long sentNanos) {
-        if (!applied) {
+    private synchronized void renewed(boolean held, long sentNanos) {
+        if (!held) {
             lose();
         } else if (isHeld() && sentNanos - renewedNanos > 0) {
             renewedNanos = sentNanos;
-        }
-    }
-
-    private synchronized void checkExpiry() {
-        if (isHeld()) {
-            after(remainingNanos(), this::checkExpiry);
-        } else {
-            lose();
         }
     }
 
@@ -121,20 +181,23 @@ public final class Lease implements AutoCloseable {
 
     @GuardedBy("this")
     private void lose() {
-        if (!ended) {
-            ended = true;
-            // Notify on a new thread, so that a listener that blocks cannot delay the renewals and notifications of
-            // other leases.
-            new Thread(() -> lost.complete(null), "aitta-lease-lost").start();
+        if (state == State.HELD) {
+            end(State.LOST);
+            scope.locks().forget(claim);
+            new Thread(this::reportLoss, "aitta-lease-lost").start();
         }
     }
 
-    /**
-     * Runs a task after a delay. It uses the JDK's timer instead of the client's, because the loss of a lease must be
-     * reported even after the client was closed.
-     */
-    private static void after(long nanos, Runnable task) {
-        CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS, Runnable::run)
-                .execute(task);
+    private void reportLoss() {
+        lost.complete(null);
+        lossHandled.complete(null);
+    }
+
+    @GuardedBy("this")
+    private void end(State last) {
+        state = last;
+        if (nextTick != null) {
+            nextTick.cancel(false);
+        }
     }
 }

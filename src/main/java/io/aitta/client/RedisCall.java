@@ -23,25 +23,22 @@ final class RedisCall extends RetryableCall.Single<ExecuteRequest, ExecuteRespon
                 KvGrpc.getExecuteMethod(),
                 likelyKey(request.getArgumentsList()),
                 request,
-                ExecuteResponse::getReply);
+                RedisCall::unlessError);
     }
 
     static AittaFuture<RedisReply> run(TableScope scope, List<ByteString> command) {
-        var result = new AittaFuture<RedisReply>();
-        scope.begin(new RedisCall(scope, ExecuteRequest.newBuilder().addAllArguments(command)))
-                .whenComplete((reply, failure) -> {
-                    if (failure != null) {
-                        result.completeExceptionally(failure);
-                    } else if (reply.getKind() == RedisReply.Kind.ERROR) {
-                        result.completeExceptionally(new Rejected(
-                                Rejected.Kind.PRECONDITION,
-                                Failures.reasonNamed(reply.getReason()),
-                                reply.getText().toStringUtf8()));
-                    } else {
-                        result.complete(reply);
-                    }
-                });
-        return result;
+        return scope.begin(new RedisCall(scope, ExecuteRequest.newBuilder().addAllArguments(command)));
+    }
+
+    private static RedisReply unlessError(ExecuteResponse response) {
+        RedisReply reply = response.getReply();
+        if (reply.getKind() == RedisReply.Kind.ERROR) {
+            throw new Rejected(
+                    Rejected.Kind.PRECONDITION,
+                    Failures.reasonNamed(reply.getReason()),
+                    reply.getText().toStringUtf8());
+        }
+        return reply;
     }
 
     /** Guesses the command's first key, to choose a node. A wrong guess only costs an extra hop between nodes. */

@@ -47,11 +47,15 @@ abstract class RetryableCall<Q, R, T> {
 
     private final Message.Builder request;
 
-    /** Creates a call that is not a key operation. */
-    RetryableCall(MethodDescriptor<Q, R> method, IdempotencyLevel idempotency, Message.Builder request) {
+    /**
+     * Creates a call that is not a key operation.
+     *
+     * @param place see {@link #place}
+     */
+    RetryableCall(MethodDescriptor<Q, R> method, IdempotencyLevel idempotency, @Nullable Place place, Message.Builder request) {
         this.method = method;
         this.idempotency = idempotency;
-        this.place = null;
+        this.place = place;
         this.ticket = null;
         this.isFast = false;
 
@@ -93,6 +97,16 @@ abstract class RetryableCall<Q, R, T> {
                 request.setField(fields.maxStaleness(), consistency.maxStalenessMillis());
             }
         }
+    }
+
+    /** Returns the method's name without that of its service. */
+    final String name() {
+        return requireNonNull(method.getBareMethodName());
+    }
+
+    /** Returns the table's name; empty if the call has none. */
+    final String table() {
+        return place == null ? "" : place.table();
     }
 
     /** Returns the {@link #place} of a key operation, which always has one. */
@@ -157,9 +171,10 @@ abstract class RetryableCall<Q, R, T> {
         Single(
                 MethodDescriptor<Q, R> method,
                 IdempotencyLevel idempotency,
+                @Nullable Place place,
                 Message.Builder request,
                 Function<R, T> result) {
-            super(method, idempotency, request);
+            super(method, idempotency, place, request);
             this.result = result;
         }
 

@@ -1,5 +1,8 @@
 package io.aitta.client;
 
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
@@ -39,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class RetryingInvoker {
     /** A longer deadline stands for no deadline. It is shortened, so that sums of nanoseconds cannot overflow. */
-    private static final Duration MAX_DEADLINE = Duration.ofDays(36_500);
+    private static final Duration MAX_DEADLINE = Duration.ofDays(10_000);
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(20, 500);
     /**
@@ -53,12 +56,19 @@ final class RetryingInvoker {
 
     private static final Set<ErrorReason> NODE_UNAVAILABLE =
             Set.of(ErrorReason.UNREACHABLE, ErrorReason.STOPPING, ErrorReason.DISK_STALLED);
+    private static final Duration PAUSE_WHEN_FULL = Duration.ofMillis(50);
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
 
     private final Transport transport;
     private final Router router;
     private final RetryBudget budget;
     private final ScheduledExecutorService timer;
+    private final Executor callbacks;
+    private final ClientMetrics metrics;
+    private final int maxPendingCalls;
+    /** The calls of the application that have not completed. */
+    private final AtomicInteger pendingCalls = new AtomicInteger();
+
     private final Runnable onFirstCall;
     private final SessionWatermarks seen = new SessionWatermarks(SessionWatermarks.MAX_POSITIONS);
     private final AtomicBoolean begun = new AtomicBoolean();
@@ -77,31 +87,60 @@ final class RetryingInvoker {
             Router router,
             RetryBudget budget,
             ScheduledExecutorService timer,
-            Runnable onFirstCall) {
+            Executor callbacks, ClientMetrics metrics, int maxPendingCalls, Runnable onFirstCall) {
         this.transport = transport;
         this.router = router;
         this.budget = budget;
         this.timer = timer;
+        this.callbacks = callbacks;
+this.metrics = metrics;
+this.maxPendingCalls = maxPendingCalls;
         this.onFirstCall = onFirstCall;
     }
 
-    /** Starts a call. If the future fails, it is always with an {@link AittaException}. */
+    /** The executor for all code of the application that a response or a change sets off. */
+    Executor callbacks() {
+        return callbacks;
+    }
+
+    /** Starts a call of the application. If the future fails, it is always with an {@link AittaException}. */
     <Q, R, T> AittaFuture<T> begin(RetryableCall<Q, R, T> call, Duration deadline) {
+        var attempts = new Attempts<>(call, deadline, true);
+        if (pendingCalls.incrementAndGet() > maxPendingCalls) {
+            String message = "the client already has its limit of " + maxPendingCalls
+                    + " pending calls; wait for some to complete, or raise maxPendingCalls";
+            attempts.abort(new Rejected(
+                    Rejected.Kind.EXHAUSTED, ErrorReason.OVERLOADED, message, PAUSE_WHEN_FULL, Map.of(), null));
+        } else {
+            runOnFirstCall();
+            attempts.next();
+        }
+        return AittaFuture.of(attempts.result, callbacks);
+    }
+
+    /**
+     * Starts a call that the client itself needs, such as the renewal of a lease. The limit on pending calls does not
+     * apply, and the future completes on a client thread.
+     */
+    <Q, R, T> CompletableFuture<T> beginInternal(RetryableCall<Q, R, T> call, Duration deadline) {
         runOnFirstCall();
-        long nanos = (deadline.compareTo(MAX_DEADLINE) < 0 ? deadline : MAX_DEADLINE).toNanos();
-        var attempts = new Attempts<>(call, System.nanoTime() + nanos);
+        var attempts = new Attempts<>(call, deadline, false);
         attempts.next();
         return attempts.result;
     }
 
-    AittaFuture<Instant> clusterTime(Duration deadline) {
-        return begin(
-                new RetryableCall.Single<>(
-                        KvGrpc.getGetTimeMethod(),
-                        IdempotencyLevel.NO_SIDE_EFFECTS,
-                        GetTimeRequest.newBuilder(),
-                        response -> Instant.ofEpochMilli(response.getNowMillis())),
-                deadline);
+    static RetryableCall<?, ?, Instant> clusterTime() {
+        return new RetryableCall.Single<>(
+                KvGrpc.getGetTimeMethod(),
+                IdempotencyLevel.NO_SIDE_EFFECTS,
+                null,
+                GetTimeRequest.newBuilder(),
+                response -> Instant.ofEpochMilli(response.getNowMillis()));
+    }
+
+    /** Converts a deadline or a timeout. The sum of a few results does not overflow. */
+    static long nanos(Duration duration) {
+        return duration.isNegative() ? 0 : (duration.compareTo(MAX_DEADLINE) < 0 ? duration : MAX_DEADLINE).toNanos();
     }
 
     /** Creates a stream that survives the loss of a node. It is not started yet. */
@@ -109,9 +148,10 @@ final class RetryingInvoker {
             MethodDescriptor<Q, R> method,
             Supplier<Q> request,
             Router.@Nullable Place place,
+            Router.Preference preference,
             ResumableStream.Handler<R> handler) {
         runOnFirstCall();
-        return new ResumableStream<>(transport, router, timer, method, request, place, handler);
+        return new ResumableStream<>(transport, router, timer, method, request, place, preference, handler);
     }
 
     private void runOnFirstCall() {
@@ -223,9 +263,13 @@ final class RetryingInvoker {
 
     /** The attempts of one call. They run sequentially, so no lock is needed. */
     private final class Attempts<Q, R, T> {
-        final AittaFuture<T> result = new AittaFuture<>();
+        final CompletableFuture<T> result = new CompletableFuture<>();
         private final RetryableCall<Q, R, T> call;
+        private final long startNanos = System.nanoTime();
         private final long deadlineNanos;
+        /** Whether the call counts towards {@link #pendingCalls}. */
+        private final boolean isCounted;
+
         private final Router.Preference preference;
         /**
          * The nodes that this call has tried. The set is cleared when no better candidate is left, so they are tried
@@ -234,13 +278,16 @@ final class RetryingInvoker {
         private Set<Endpoint> tried = Set.of();
 
         private int tries;
+        private boolean hasEnded;
         /** Whether an attempt got no reply, so that a node may have executed it. */
         private boolean isOutcomeUnknown;
 
-        Attempts(RetryableCall<Q, R, T> call, long deadlineNanos) {
+        Attempts(RetryableCall<Q, R, T> call, Duration deadline, boolean isCounted) {
             this.call = call;
-            this.deadlineNanos = deadlineNanos;
+            this.deadlineNanos = startNanos + nanos(deadline);
+            this.isCounted = isCounted;
             this.preference = preference(call);
+            metrics.callStarted(call.name(), call.table());
         }
 
         void next() {
@@ -273,7 +320,7 @@ final class RetryingInvoker {
                 }
             }));
             if (fetches) {
-                clusterTime(Duration.ofNanos(left))
+                beginInternal(clusterTime(), Duration.ofNanos(left))
                         .thenApply(Instant::toEpochMilli)
                         .whenComplete(start::fetched);
             } else {
@@ -305,8 +352,7 @@ final class RetryingInvoker {
             try {
                 callback.run();
             } catch (RuntimeException e) {
-                call.end();
-                result.completeExceptionally(AittaException.of(e));
+                fail(AittaException.of(e));
             }
         }
 
@@ -314,7 +360,9 @@ final class RetryingInvoker {
             if (!tried.isEmpty() && !router.hasMoreThan(tried)) {
                 tried.clear();
             }
-            tries++;
+            if (tries++ > 0) {
+metrics.callRetried(call.name(), call.table());
+}
             return router.pick(call.place, preference, tried);
         }
 
@@ -345,8 +393,7 @@ final class RetryingInvoker {
             learn(call.header(reply), call.place);
             Optional<AittaException> again = call.onResponse(reply, isOutcomeUnknown);
             if (again.isEmpty()) {
-                call.end();
-                result.complete(call.result());
+                succeed(call.result());
             } else {
                 markTried(node);
                 retry(again.get());
@@ -367,7 +414,8 @@ final class RetryingInvoker {
 
         private void retry(AittaException error) {
             boolean isSessionOver = call.ticket != null && call.ticket.isSessionUnusable(error);
-            if (isSessionOver && !isOutcomeUnknown && call.ticket != null && call.ticket.renew()) {
+            boolean isInNewSession = isSessionOver && !isOutcomeUnknown && call.ticket != null && call.ticket.renew();
+            if (isInNewSession || Locks.isMissingOnNode(call.method, error) && router.hasMoreThan(tried)) {
                 next();
                 return;
             }
@@ -406,11 +454,32 @@ final class RetryingInvoker {
         }
 
         private void abort(AittaException why) {
-            call.end();
             try {
-                result.complete(call.abort(isOutcomeUnknown ? why.afterLostTry() : why, isOutcomeUnknown));
+                succeed(call.abort(isOutcomeUnknown ? why.afterLostTry() : why, isOutcomeUnknown));
             } catch (AittaException e) {
-                result.completeExceptionally(e);
+                fail(e);
+            }
+        }
+
+        private void succeed(T value) {
+            end(null);
+            result.complete(value);
+        }
+
+        private void fail(AittaException failure) {
+            end(failure);
+            result.completeExceptionally(failure);
+        }
+
+        /** Runs before the result is known, so that a caller who then makes another call is below the limit. */
+        private void end(@Nullable AittaException failure) {
+            if (!hasEnded) {
+                hasEnded = true;
+                call.end();
+                if (isCounted) {
+                    pendingCalls.decrementAndGet();
+                }
+                metrics.callCompleted(call.name(), call.table(), System.nanoTime() - startNanos, failure);
             }
         }
     }

@@ -13,21 +13,22 @@ record TableScope(
         String table,
         RetryingInvoker calls,
         Sessions sessions,
+        Locks locks,
         Duration deadline,
         Duration commandDeadline,
         Consistency consistency,
         Acknowledgement acknowledgement) {
     TableScope withDeadline(Duration other) {
         return new TableScope(
-                table, calls, sessions, AittaClient.checkDeadline(other), other, consistency, acknowledgement);
+                table, calls, sessions, locks, AittaClient.checkDeadline(other), other, consistency, acknowledgement);
     }
 
     TableScope withConsistency(Consistency other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, other, acknowledgement);
+        return new TableScope(table, calls, sessions, locks, deadline, commandDeadline, other, acknowledgement);
     }
 
     TableScope withAcknowledgement(Acknowledgement other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, other);
+        return new TableScope(table, calls, sessions, locks, deadline, commandDeadline, consistency, other);
     }
 
     /**

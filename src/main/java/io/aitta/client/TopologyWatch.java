@@ -1,5 +1,7 @@
 package io.aitta.client;
 
+import java.time.Duration;
+import java.util.concurrent.Executor;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.Node;
@@ -21,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<Topology> {
     private final ResumableStream<WatchTopologyRequest, Topology> stream;
+    private final Executor executor;
     private final Consumer<Topology> listener;
     /** The last topology that the listener got; an empty one at first. */
     private volatile Topology delivered = Topology.getDefaultInstance();
@@ -30,12 +33,13 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     /**
      * @param timer schedules reconnects. The watch stops once the timer is shut down
      * @param listener receives every newer topology, including those in which only the state of a node has changed, on
-     *     a transport thread, one call at a time
+     *     the executor, one call at a time
      */
-    TopologyWatch(Transport transport, Router router, ScheduledExecutorService timer, Consumer<Topology> listener) {
+    TopologyWatch(Transport transport, Router router, ScheduledExecutorService timer, Executor executor, Consumer<Topology> listener) {
+        this.executor = executor;
         this.listener = listener;
         this.stream = new ResumableStream<>(
-                transport, router, timer, AdminGrpc.getWatchTopologyMethod(), this::request, null, this);
+                transport, router, timer, AdminGrpc.getWatchTopologyMethod(), this::request, null, Router.Preference.NEAREST, this);
     }
 
     private WatchTopologyRequest request() {
@@ -58,9 +62,23 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
         last = topology;
         if (topology.getEpoch() >= Math.max(1, delivered.getEpoch()) && !topology.equals(delivered)) {
             delivered = topology;
-            listener.accept(topology);
+            executor.execute(() -> deliver(topology));
+        } else {
+            stream.request(1);
         }
-        stream.request(1);
+    }
+
+    private void deliver(Topology topology) {
+        try {
+            listener.accept(topology);
+        } finally {
+            stream.request(1);
+        }
+    }
+
+    @Override
+    public @Nullable Duration maxSilence(boolean isFirst) {
+        return null; // an unchanged topology is not sent again
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import io.aitta.proto.v1.Compare;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.TransactionRequest;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +60,12 @@ public final class Transaction {
         public Builder when(ByteString key, Condition condition) {
             request.addComparesBuilder().setKey(key).setCondition(condition.message());
             anyKey = key;
+            return this;
+        }
+
+        Builder when(Compare compare) {
+            request.addCompares(compare);
+            anyKey = compare.getKey();
             return this;
         }
 

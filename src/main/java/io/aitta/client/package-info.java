@@ -26,8 +26,12 @@
  *         .join();
  * }</pre>
  *
- * <p>A write can depend on a condition. Locks and leader election are built on that: see {@link
- * io.aitta.client.Mutex} and {@link io.aitta.client.Election}.
+ * <p>Callbacks run on an {@linkplain io.aitta.client.AittaClient.Builder#callbackExecutor executor}, and may block. A
+ * {@link io.aitta.client.TypedTable} stores objects instead of bytes. A {@link io.aitta.client.Scan} and a {@link
+ * io.aitta.client.ChangeFeed} are also {@link java.util.concurrent.Flow.Publisher}s. {@link io.aitta.client.Mutex} and
+ * {@link io.aitta.client.Election} use the lock service of the nodes.
+ *
+ * <p>A write can depend on a condition:
  *
  * <pre>{@code
  * SetOptions ifNew = SetOptions.DEFAULT.onlyIf(Condition.absent()).expiringAfter(Duration.ofDays(1));
@@ -83,6 +87,7 @@
  * }</pre>
  *
  * <p>Inside, {@code Router} chooses the node for a request, {@code RetryingInvoker} decides whether it may be retried,
- * and {@code Lease} when a lock is lost.
+ * {@code LockWait} how long to wait for a lock, and {@code Lease} when a lock is lost. Only {@code Callbacks} runs the
+ * application's listeners. Jackson and Micrometer are optional, so only one class may use each.
  */
 package io.aitta.client;

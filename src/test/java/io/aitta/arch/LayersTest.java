@@ -269,6 +269,19 @@ class LayersTest {
                 .check(aitta);
     }
 
+    @Test
+    void theClientWorksWithoutItsOptionalDependencies() {
+        noClasses()
+                .that()
+                .resideInAPackage("io.aitta.client..")
+                .and()
+                .haveNameNotMatching(".*\\.(JacksonCodec|MicrometerMetrics).*")
+                .should()
+                .dependOnClassesThat()
+                .haveNameMatching("(com.fasterxml|io.micrometer|.*\\.(JacksonCodec|MicrometerMetrics)).*")
+                .check(aitta);
+    }
+
     /** The client hides its transport from users. Of the client, the transport knows only addresses and errors. */
     @Test
     void onlyTheClientUsesItsTransport() {

@@ -1,6 +1,5 @@
 package io.aitta.client.transport;
 
-import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.ErrorReason;
@@ -12,10 +11,8 @@ import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -33,8 +30,6 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class NodePipeline {
-    /** The maximum number of calls that can wait to be sent. Further calls are rejected. */
-    static final int MAX_WAITING = 100_000;
     /**
      * Soft limits for one message. Its last call may exceed them, which is fine because nodes accept 1 MiB more than the largest request.
      */
@@ -54,7 +49,6 @@ final class NodePipeline {
     private final Transport transport;
     private final Executor executor;
     private final Queue<PipelinedCall<?, ?>> waiting = new ConcurrentLinkedQueue<>();
-    private final AtomicInteger waitingCount = new AtomicInteger();
     /**
      * Elects the single writing thread. It counts the invocations of {@link #write} that this thread has yet to serve,
      * and is 0 if no thread is writing.
@@ -76,17 +70,6 @@ final class NodePipeline {
     }
 
     void submit(PipelinedCall<?, ?> call) {
-        if (waitingCount.incrementAndGet() > MAX_WAITING) {
-            waitingCount.decrementAndGet();
-            call.completeExceptionally(new Rejected(
-                    Rejected.Kind.EXHAUSTED,
-                    ErrorReason.OVERLOADED,
-                    MAX_WAITING + " calls to node " + node + " are already waiting to be sent",
-                    Duration.ofMillis(50),
-                    Map.of(),
-                    null));
-            return;
-        }
         waiting.add(call);
         List<NodePipeline> gathering = GATHERING.get();
         Session open = session;
@@ -112,7 +95,6 @@ final class NodePipeline {
         for (PipelinedCall<?, ?> call : waiting) {
             // The removal fails if the writing thread has taken the call meanwhile.
             if (call.isLate(nowNanos) && waiting.remove(call)) {
-                waitingCount.decrementAndGet();
                 if (open != null) {
                     open.timedOut();
                 }
@@ -174,15 +156,6 @@ final class NodePipeline {
         while (open.isReady() && !waiting.isEmpty()) {
             open.send();
         }
-    }
-
-    /** Removes the oldest call that waits to be sent; null if there is none. */
-    private @Nullable PipelinedCall<?, ?> takeWaiting() {
-        PipelinedCall<?, ?> call = waiting.poll();
-        if (call != null) {
-            waitingCount.decrementAndGet();
-        }
-        return call;
     }
 
     /**
@@ -250,7 +223,7 @@ final class NodePipeline {
             long now = System.nanoTime();
             int bytes = 0;
             while (message.getCallsCount() < MESSAGE_CALLS && bytes < MESSAGE_BYTES) {
-                PipelinedCall<?, ?> next = takeWaiting();
+                PipelinedCall<?, ?> next = waiting.poll();
                 if (next == null) {
                     break;
                 }
@@ -313,7 +286,7 @@ final class NodePipeline {
             }
             endAll(reason);
             if (lastId == 0 && !isOutdated()) {
-                for (var call = takeWaiting(); call != null; call = takeWaiting()) {
+                for (var call = waiting.poll(); call != null; call = waiting.poll()) {
                     end(call, 1, false, reason);
                 }
             }

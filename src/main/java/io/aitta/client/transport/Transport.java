@@ -1,5 +1,6 @@
 package io.aitta.client.transport;
 
+import io.grpc.ClientInterceptor;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Empty;
 import io.aitta.client.AittaException;
@@ -67,6 +68,7 @@ public final class Transport implements AutoCloseable {
 
     private final Credentials credentials;
     private final boolean pipelining;
+    private final List<ClientInterceptor> interceptors;
     private final Executor executor;
     private final ScheduledExecutorService timer;
     private final EventLoops eventLoops = new EventLoops();
@@ -81,12 +83,14 @@ public final class Transport implements AutoCloseable {
 
     /**
      * @param pipelining if false, key operations are also sent as unary calls
+     * @param interceptors the application's; the last one runs first
      * @param executor runs the handlers of responses, and sends the calls that arrive while others are in flight
      * @param timer runs deadline and health checks. The caller must shut it down after closing this transport
      */
-    public Transport(Credentials credentials, boolean pipelining, Executor executor, ScheduledExecutorService timer) {
+    public Transport(Credentials credentials, boolean pipelining, List<ClientInterceptor> interceptors, Executor executor, ScheduledExecutorService timer) {
         this.credentials = credentials;
         this.pipelining = pipelining;
+        this.interceptors = List.copyOf(interceptors);
         this.executor = executor;
         this.timer = timer;
     }
@@ -201,7 +205,9 @@ public final class Transport implements AutoCloseable {
                     prepareToReconnect(channel, status);
                 }
                 Status why = connection.streamClosed(status);
-                observer.ended(credentials.renewAfter(Failures.of(why, trailers, sent.get(), false, node)));
+                if (!status.isOk() || !observer.completed()) {
+ observer.ended(credentials.renewAfter(Failures.of(why, trailers, sent.get(), false, node)));
+}
             }
         });
         return call;
@@ -272,11 +278,12 @@ public final class Transport implements AutoCloseable {
     }
 
     private NettyChannelBuilder channelTo(Endpoint node) {
-        var channel = NettyChannelBuilder.forAddress(node.host(), node.port())
-                .executor(executor)
+        var channel = node.host().contains("_") ? UnderscoreResolver.channelTo(node) : NettyChannelBuilder.forAddress(node.host(), node.port());
+        channel.executor(executor)
                 .maxInboundMessageSize(MAX_INBOUND_BYTES)
                 .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS);
         credentials.applyTo(channel);
+        channel.intercept(interceptors);
         eventLoops.applyTo(channel);
         return channel;
     }
@@ -328,6 +335,15 @@ public final class Transport implements AutoCloseable {
     /** Receives the responses. Methods are called on a transport thread, one at a time, {@code ended} last. */
     public interface StreamObserver<R> {
         void next(R result);
+
+        /**
+         * Reports that the node has closed the stream without an error.
+         *
+         * @return whether that was expected. If not, {@link #ended} follows
+         */
+        default boolean completed() {
+            return false;
+        }
 
         /**
          * Reports that the stream has ended.

@@ -5,7 +5,6 @@ import io.aitta.tools.cli.command.ExitStatus;
 import io.aitta.tools.cli.command.GlobalOptions;
 import io.aitta.tools.cli.command.IoStreams;
 import io.aitta.tools.cli.node.CdsArchive;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.util.internal.logging.InternalLoggerFactory;
 import io.grpc.netty.shaded.io.netty.util.internal.logging.JdkLoggerFactory;
 import java.io.IOException;
@@ -40,6 +39,12 @@ import picocli.CommandLine.IVersionProvider;
             "'aitta COMMAND --help' explains a command."
         })
 public final class Aitta extends GlobalOptions {
+    /**
+     * Most loaded classes come from gRPC and Netty, so only a command that has connected to a node yields a
+     * representative class list. This is a name, because a class literal would load the class in every command.
+     */
+    private static final String LOADED_BY_A_CONNECTION = "io.grpc.netty.shaded.io.grpc.netty.NettyClientHandler";
+
     public static void main(String[] args) {
         Logback.configure();
         if (args.length == 0 || !args[0].equals("serve")) {
@@ -53,9 +58,7 @@ public final class Aitta extends GlobalOptions {
             status = cli.run(args);
         }
         if (missingArchive.isPresent() && (status == ExitStatus.DONE || status == ExitStatus.NOT_FOUND)) {
-            // Most loaded classes come from gRPC and Netty, so only a command that contacted a node yields a
-            // representative class list.
-            missingArchive.get().write(NettyChannelBuilder.class, io.err(), io.terminal());
+            missingArchive.get().write(LOADED_BY_A_CONNECTION, io.err(), io.terminal());
         }
         System.exit(status);
     }

@@ -87,7 +87,7 @@ final class QuickstartCommand extends CliCommand {
         List<NodePlan> plans = NodePlan.of(nodes, basePort, data);
         Optional<CdsArchive> archive = CdsArchive.forNodes();
         var archiver = new Thread(
-                () -> archive.ifPresent(missing -> missing.write(ServeCommand.class, io().err(), false)), "aitta-cds");
+                () -> archive.ifPresent(missing -> missing.write(ServeCommand.class.getName(), io().err(), false)), "aitta-cds");
         int status;
         try (var cluster = new LocalCluster(plans, () -> removeIfTemporary(data))) {
             long begin = System.nanoTime();
@@ -111,7 +111,7 @@ final class QuickstartCommand extends CliCommand {
         if (archiver.isAlive()) {
             io().err().println("writing CDS archives, once, to start faster from now on ...");
             // Write the archive for commands now rather than at exit, in parallel with the archive for nodes.
-            CdsArchive.recordedByThisJvm().ifPresent(own -> own.write(LocalCluster.class, io().err(), false));
+            CdsArchive.recordedByThisJvm().ifPresent(own -> own.write(LocalCluster.class.getName(), io().err(), false));
             archiver.join();
         }
         return status;

@@ -1,5 +1,6 @@
 package io.aitta.client.transport;
 
+import io.aitta.proto.v1.LockingGrpc;
 import com.google.protobuf.Any;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
@@ -135,6 +136,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
                     KvGrpc.getServiceDescriptor(),
                     AdminGrpc.getServiceDescriptor(),
                     BackupGrpc.getServiceDescriptor(),
+                    LockingGrpc.getServiceDescriptor(),
                     LoadsGrpc.getServiceDescriptor())) {
                 var definition = ServerServiceDefinition.builder(service);
                 for (var method : service.getMethods()) {

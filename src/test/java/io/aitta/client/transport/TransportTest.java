@@ -62,7 +62,7 @@ class TransportTest {
     private Server server;
 
     TransportTest() {
-        transport = new Transport(Credentials.NONE, true, executor, timer);
+        transport = new Transport(Credentials.NONE, true, List.of(), executor, timer);
     }
 
     @BeforeEach

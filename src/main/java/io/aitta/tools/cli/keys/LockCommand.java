@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
         name = "lock",
         description = {
             "Runs a command while holding a distributed lock.",
-            "Waits for the lock, keeps it alive while the command runs, releases it, and exits with the command's "
+            "Waits its turn for the lock, keeps it alive while the command runs, releases it, and exits with the command's "
                     + "exit code. The command gets the lock's name in AITTA_LOCK_NAME, and in AITTA_LOCK_TOKEN a "
                     + "fencing token that is higher than that of every earlier holder.",
             "If the lock is lost, the command and its descendants get SIGTERM, and after a tenth of the lease "

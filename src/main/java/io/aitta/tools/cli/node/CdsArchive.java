@@ -4,6 +4,9 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import java.util.stream.Collectors;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 import io.aitta.platform.config.ChildJvmOptions;
 import io.aitta.tools.cli.command.ValueFiles;
 import java.io.File;
@@ -26,7 +29,8 @@ import java.util.concurrent.TimeUnit;
  * <ol>
  * <li>While the archive is missing, a JVM records the classes that it loads. The launcher arranges this for commands,
  *     and quickstart for its first node. In a read-only installation nothing is recorded.
- *   <li>After a successful command or start, {@link #write} dumps the archive from this class list.
+ *   <li>After a successful command or start, {@link #write} dumps the archive from this class list. It
+ *       adds the classes of other common commands, so that it does not matter which command ran first.
  *   <li>A JVM that rejects the archive, because the JDK or the jars have changed or moved, deletes it.
  * </ol>
  *
@@ -43,10 +47,17 @@ public final class CdsArchive {
     /** Exit codes above this one mean that a signal killed the process. */
     private static final int SIGNALLED = 128;
 
+    /** The packages that the common commands use. */
+    private static final List<String> COMMAND_PACKAGES =
+            List.of("io/aitta/client/", "io/aitta/proto/v1/", "io/aitta/tools/cli/");
+
     private final Path file;
     private final Path classList;
+    /** The packages whose classes are archived even if the class list lacks them. */
+    private final List<String> packages;
 
-    private CdsArchive(Path file, Path classList) {
+    private CdsArchive(Path file, Path classList, List<String> packages) {
+        this.packages = packages;
         this.file = file;
         this.classList = classList;
     }
@@ -59,17 +70,17 @@ public final class CdsArchive {
         }
         Path list = Path.of(recorded);
         list.toFile().deleteOnExit();
-        return Optional.of(new CdsArchive(list.resolveSibling("aitta-commands.jsa"), list));
+        return Optional.of(new CdsArchive(list.resolveSibling("aitta-commands.jsa"), list, COMMAND_PACKAGES));
     }
 
     /** Returns the archive for nodes; empty if this program does not run from a jar, as in an IDE. */
     public static Optional<CdsArchive> forNodes() {
-        String jar = System.getProperty("java.class.path").split(File.pathSeparator, 2)[0];
+        String jar = ownJar();
         if (!jar.endsWith(".jar")) {
             return Optional.empty();
         }
         Path file = Path.of(jar).toAbsolutePath().resolveSibling("aitta-node.jsa");
-        return Optional.of(new CdsArchive(file, temporary(file, "classlist")));
+        return Optional.of(new CdsArchive(file, temporary(file, "classlist"), List.of()));
     }
 
     /** Deletes the archive that this JVM was given if it could not map it, so that a later run writes a new one. */
@@ -102,28 +113,43 @@ public final class CdsArchive {
      * Writes the archive, which takes some seconds. Does nothing if no class list was recorded, or if another process
      * is writing the archive or has done so.
      *
-     * @param required a class that every representative run loads; a class list without it is not used
+     * @param required the name of a class that every representative run loads; a class list without it is not used
      * @param err receives a line if the archive cannot be written
      * @param announce whether to say on {@code err} what the user is waiting for
      */
-    public void write(Class<?> required, PrintStream err, boolean announce) {
+    public void write(String required, PrintStream err, boolean announce) {
         // A JVM that does not even map the JDK's own archive has CDS turned off, and would reject ours.
         if (!Files.exists(classList) || !isSharing()) {
             return;
         }
         try {
             String classes = Files.readString(classList);
-            String name = required.getName().replace('.', '/');
+            String name = required.replace('.', '/');
             // Newer JDKs add an id after the name.
             if (classes.contains(name + "\n") || classes.contains(name + " id: ")) {
                 // Drop the last line, which the JVM may still be writing.
-                writeUnderLock(classes.substring(0, classes.lastIndexOf('\n') + 1), err, announce);
+                writeUnderLock(classes.substring(0, classes.lastIndexOf('\n') + 1) + commonClasses(), err, announce);
             }
         } catch (IOException e) {
             err.println("aitta: the CDS archive " + file + " cannot be written: " + ValueFiles.describe(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** Returns the classes in the jar that belong to {@link #packages}, as lines of a class list. */
+    private String commonClasses() throws IOException {
+        try (var jar = new ZipFile(ownJar())) {
+            return jar.stream()
+                    .map(ZipEntry::getName)
+                    .filter(name -> name.endsWith(".class") && packages.stream().anyMatch(name::startsWith))
+                    .map(name -> name.substring(0, name.lastIndexOf('.')) + "\n")
+                    .collect(Collectors.joining());
+        }
+    }
+
+    private static String ownJar() {
+        return System.getProperty("java.class.path").split(File.pathSeparator, 2)[0];
     }
 
     private void writeUnderLock(String classes, PrintStream err, boolean announce)

@@ -1,25 +1,25 @@
 package io.aitta.client;
 
-import io.grpc.ClientInterceptor;
-import java.util.ArrayList;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import org.jspecify.annotations.Nullable;
 import io.aitta.client.transport.Credentials;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.Topology;
+import io.grpc.ClientInterceptor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to a cluster. Create one per application, share it between threads, and close it on shutdown.
@@ -99,7 +99,14 @@ public final class AittaClient implements AutoCloseable {
      */
     public AittaTable table(String name) {
         return new AittaTable(new TableScope(
-                name, calls, sessions, locks, deadline, commandDeadline, Consistency.TABLE_DEFAULT, Acknowledgement.QUORUM));
+                name,
+                calls,
+                sessions,
+                locks,
+                deadline,
+                commandDeadline,
+                Consistency.TABLE_DEFAULT,
+                Acknowledgement.QUORUM));
     }
 
     /**

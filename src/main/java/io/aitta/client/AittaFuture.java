@@ -135,7 +135,8 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     }
 
     private void endWait() {
-        // Leave first and check second: a call that completes after the check then finds no waiter, and uses the executor.
+        // Leave first and check second: a call that completes after the check then finds no waiter, and uses the
+        // executor.
         waiters.decrementAndGet();
         if (call.isDone()) {
             publish();

@@ -1,8 +1,5 @@
 package io.aitta.client;
 
-import java.util.concurrent.Executor;
-import java.util.concurrent.Flow;
-import java.util.function.Function;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
@@ -17,8 +14,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**

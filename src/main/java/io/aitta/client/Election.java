@@ -1,15 +1,15 @@
 package io.aitta.client;
 
+import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.ObserveRequest;
 import io.aitta.proto.v1.ObserveResponse;
-import java.util.concurrent.Executor;
-import org.jspecify.annotations.Nullable;
-import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Leader election: a {@link Mutex} whose holder publishes a value, such as its address. Immutable and thread-safe.
@@ -87,7 +87,10 @@ public final class Election {
             this.end = end;
             this.executor = executor;
             this.listener = listener;
-            var request = ObserveRequest.newBuilder().setTable(scope.table()).setKey(key).build();
+            var request = ObserveRequest.newBuilder()
+                    .setTable(scope.table())
+                    .setKey(key)
+                    .build();
             var place = new Router.Place(scope.table(), key.toByteArray());
             stream = scope.calls()
                     .follow(LockingGrpc.getObserveMethod(), () -> request, place, Router.Preference.PRIMARY, this);
@@ -116,7 +119,10 @@ public final class Election {
         private void report(ObserveResponse response) {
             try {
                 if (!end.isDone()) {
-                    listener.accept(response.hasClaim() ? Optional.of(response.getClaim().getHolder()) : Optional.empty());
+                    listener.accept(
+                            response.hasClaim()
+                                    ? Optional.of(response.getClaim().getHolder())
+                                    : Optional.empty());
                     stream.request(1);
                 }
             } catch (RuntimeException | Error thrown) {

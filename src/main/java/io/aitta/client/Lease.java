@@ -1,14 +1,14 @@
 package io.aitta.client;
 
-import io.aitta.proto.v1.Compare;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.Future;
-import org.jspecify.annotations.Nullable;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.proto.v1.Compare;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The possession of a {@link Mutex}, or the leadership of an {@link Election}. It is renewed in the background until it
@@ -157,13 +157,11 @@ public final class Lease implements AutoCloseable {
             nextTick = scope.locks().schedule(this::tick, Math.min(nextRenewalNanos - now, remainingNanos()));
         }
         if (isDue) {
-            scope.locks()
-                    .renew(claim, Duration.ofNanos(2 * fifthNanos))
-                    .whenComplete((response, failure) -> {
-                        if (failure == null) {
-                            renewed(response.getHeld(), now);
-                        }
-                    });
+            scope.locks().renew(claim, Duration.ofNanos(2 * fifthNanos)).whenComplete((response, failure) -> {
+                if (failure == null) {
+                    renewed(response.getHeld(), now);
+                }
+            });
         }
     }
 

@@ -26,6 +26,9 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     /** A longer wait is sent as one without a limit. */
     private static final long MAX_WAIT_MILLIS = TimeUnit.DAYS.toMillis(365);
 
+    /** A node may end the wait this much too early by the client's clock. */
+    private static final long TIMER_TOLERANCE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
     /** How often a late grant is renewed before the cluster counts as too slow for the lease. */
     private static final int MAX_CONFIRMATIONS = 2;
 
@@ -52,12 +55,20 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
         this.claim = new Locks.Claimed(scope.table(), key, claim);
         this.endNanos = endNanos;
         stream = scope.calls()
-                .follow(LockingGrpc.getAcquireMethod(), this::request, this.claim.place(), Router.Preference.PRIMARY, this);
+                .follow(
+                        LockingGrpc.getAcquireMethod(),
+                        this::request,
+                        this.claim.place(),
+                        Router.Preference.PRIMARY,
+                        this);
         outcome.whenComplete((grant, failure) -> responded.complete(null));
     }
 
     private AcquireRequest request() {
-        var request = AcquireRequest.newBuilder().setTable(claim.table()).setKey(claim.key()).setClaim(claim.claim());
+        var request = AcquireRequest.newBuilder()
+                .setTable(claim.table())
+                .setKey(claim.key())
+                .setClaim(claim.claim());
         long millis = Math.max(0, TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime() + 999_999));
         return (millis > MAX_WAIT_MILLIS ? request : request.setWaitMillis(millis)).build();
     }
@@ -177,7 +188,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     @Override
     public boolean completed() {
         // Before the time is up, only a proxy or a stopping node ends the stream without a grant.
-        if (endNanos - System.nanoTime() <= 0) {
+        if (endNanos - System.nanoTime() <= TIMER_TOLERANCE_NANOS) {
             outcome.complete(Optional.empty());
         }
         return outcome.isDone();

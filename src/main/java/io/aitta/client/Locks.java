@@ -1,6 +1,5 @@
 package io.aitta.client;
 
-import java.util.concurrent.Future;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
@@ -19,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -74,12 +74,18 @@ final class Locks {
     }
 
     CompletableFuture<RenewResponse> renew(Claimed claim, Duration deadline) {
-        var request = RenewRequest.newBuilder().setTable(claim.table()).setKey(claim.key()).setClaim(claim.claim());
+        var request = RenewRequest.newBuilder()
+                .setTable(claim.table())
+                .setKey(claim.key())
+                .setClaim(claim.claim());
         return call(LockingGrpc.getRenewMethod(), claim, request, deadline);
     }
 
     CompletableFuture<?> release(Claimed claim, Duration deadline) {
-        var request = ReleaseRequest.newBuilder().setTable(claim.table()).setKey(claim.key()).setClaim(claim.claim());
+        var request = ReleaseRequest.newBuilder()
+                .setTable(claim.table())
+                .setKey(claim.key())
+                .setClaim(claim.claim());
         var released = call(LockingGrpc.getReleaseMethod(), claim, request, deadline);
         synchronized (this) {
             open.put(claim, () -> released);
@@ -126,7 +132,9 @@ final class Locks {
     /** The first response of a stream is due at once. It gets half of the deadline, so that another node can be tried. */
     static Duration maxSilence(boolean isFirst, Duration deadline) {
         Duration half = deadline.dividedBy(2);
-        return isFirst && half.compareTo(ResumableStream.HEARTBEAT_TIMEOUT) < 0 ? half : ResumableStream.HEARTBEAT_TIMEOUT;
+        return isFirst && half.compareTo(ResumableStream.HEARTBEAT_TIMEOUT) < 0
+                ? half
+                : ResumableStream.HEARTBEAT_TIMEOUT;
     }
 
     /** Whether a node lacks the lock service. During a rolling upgrade, another node may have it. */

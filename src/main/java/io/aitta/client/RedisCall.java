@@ -18,12 +18,7 @@ import java.util.stream.IntStream;
  */
 final class RedisCall extends RetryableCall.Single<ExecuteRequest, ExecuteResponse, RedisReply> {
     private RedisCall(TableScope scope, ExecuteRequest.Builder request) {
-        super(
-                scope,
-                KvGrpc.getExecuteMethod(),
-                likelyKey(request.getArgumentsList()),
-                request,
-                RedisCall::unlessError);
+        super(scope, KvGrpc.getExecuteMethod(), likelyKey(request.getArgumentsList()), request, RedisCall::unlessError);
     }
 
     static AittaFuture<RedisReply> run(TableScope scope, List<ByteString> command) {

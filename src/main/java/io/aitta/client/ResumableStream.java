@@ -1,14 +1,14 @@
 package io.aitta.client;
 
-import java.time.Duration;
-import java.util.HashSet;
-import java.util.concurrent.Future;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.client.transport.Transport;
 import io.aitta.common.Backoff;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
+import java.time.Duration;
+import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
@@ -99,7 +99,8 @@ final class ResumableStream<Q, R> {
             MethodDescriptor<Q, R> method,
             Supplier<Q> request,
             Router.@Nullable Place place,
-            Router.Preference preference, Handler<R> handler) {
+            Router.Preference preference,
+            Handler<R> handler) {
         this.transport = transport;
         this.router = router;
         this.timer = timer;
@@ -114,8 +115,8 @@ final class ResumableStream<Q, R> {
     synchronized void start() {
         if (!stopped) {
             if (!router.hasMoreThan(tried)) {
-tried.clear();
-}
+                tried.clear();
+            }
             connection = new Connection(router.pick(place, preference, tried));
             connection.stream = transport.open(connection.node, method, request.get(), connection);
             if (wanted > 0) {
@@ -223,7 +224,9 @@ tried.clear();
         // The lock of the ResumableStream guards these three.
         long silentSinceNanos = openedNanos;
         boolean hasResponded;
-        @Nullable Future<?> nextCheck;
+
+        @Nullable
+        Future<?> nextCheck;
 
         volatile boolean isSilent;
 

@@ -52,7 +52,11 @@ abstract class RetryableCall<Q, R, T> {
      *
      * @param place see {@link #place}
      */
-    RetryableCall(MethodDescriptor<Q, R> method, IdempotencyLevel idempotency, @Nullable Place place, Message.Builder request) {
+    RetryableCall(
+            MethodDescriptor<Q, R> method,
+            IdempotencyLevel idempotency,
+            @Nullable Place place,
+            Message.Builder request) {
         this.method = method;
         this.idempotency = idempotency;
         this.place = place;

@@ -1,8 +1,5 @@
 package io.aitta.client;
 
-import java.util.Map;
-import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicInteger;
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
@@ -23,15 +20,18 @@ import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -87,14 +87,17 @@ final class RetryingInvoker {
             Router router,
             RetryBudget budget,
             ScheduledExecutorService timer,
-            Executor callbacks, ClientMetrics metrics, int maxPendingCalls, Runnable onFirstCall) {
+            Executor callbacks,
+            ClientMetrics metrics,
+            int maxPendingCalls,
+            Runnable onFirstCall) {
         this.transport = transport;
         this.router = router;
         this.budget = budget;
         this.timer = timer;
         this.callbacks = callbacks;
-this.metrics = metrics;
-this.maxPendingCalls = maxPendingCalls;
+        this.metrics = metrics;
+        this.maxPendingCalls = maxPendingCalls;
         this.onFirstCall = onFirstCall;
     }
 
@@ -361,8 +364,8 @@ this.maxPendingCalls = maxPendingCalls;
                 tried.clear();
             }
             if (tries++ > 0) {
-metrics.callRetried(call.name(), call.table());
-}
+                metrics.callRetried(call.name(), call.table());
+            }
             return router.pick(call.place, preference, tried);
         }
 

@@ -1,7 +1,5 @@
 package io.aitta.client;
 
-import java.time.Duration;
-import java.util.concurrent.Executor;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.Node;
@@ -9,10 +7,12 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.WatchTopologyRequest;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -35,11 +35,23 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
      * @param listener receives every newer topology, including those in which only the state of a node has changed, on
      *     the executor, one call at a time
      */
-    TopologyWatch(Transport transport, Router router, ScheduledExecutorService timer, Executor executor, Consumer<Topology> listener) {
+    TopologyWatch(
+            Transport transport,
+            Router router,
+            ScheduledExecutorService timer,
+            Executor executor,
+            Consumer<Topology> listener) {
         this.executor = executor;
         this.listener = listener;
         this.stream = new ResumableStream<>(
-                transport, router, timer, AdminGrpc.getWatchTopologyMethod(), this::request, null, Router.Preference.NEAREST, this);
+                transport,
+                router,
+                timer,
+                AdminGrpc.getWatchTopologyMethod(),
+                this::request,
+                null,
+                Router.Preference.NEAREST,
+                this);
     }
 
     private WatchTopologyRequest request() {

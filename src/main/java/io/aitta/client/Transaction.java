@@ -1,7 +1,7 @@
 package io.aitta.client;
 
-import io.aitta.proto.v1.Compare;
 import com.google.protobuf.ByteString;
+import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.TransactionRequest;
 import org.jspecify.annotations.Nullable;
 

@@ -52,7 +52,7 @@ class AdminCallsTest extends SingleNodeFixture {
             "RecoverPartition");
 
     /** These calls wait for all nodes, so they need their whole deadline for one attempt. */
-    private static final Set<String> LONG = Set.of("GetDiskUsage", "SetSetting", "ResetSetting");
+    private static final Set<String> LONG = Set.of("BeginMaintenance", "GetDiskUsage", "SetSetting", "ResetSetting");
 
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());

@@ -500,6 +500,7 @@ class AittaClientTest extends SingleNodeFixture {
     void anEndpointIsHostAndPort() {
         assertThat(Endpoint.parseList("a:1, [::1]:7400"))
                 .containsExactly(new Endpoint("a", 1), new Endpoint("::1", 7400));
+        assertThat(Endpoint.parse("shop_aitta_1:7400").host()).isEqualTo("shop_aitta_1");
         assertThat(new Endpoint("::1", 7400)).hasToString("[::1]:7400");
         for (String wrong : List.of("", "a", "a:", ":1", "a:0", "a:65536", "a:x", "::1:7400")) {
             assertThatThrownBy(() -> Endpoint.parse(wrong))

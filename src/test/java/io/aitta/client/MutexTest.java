@@ -2,16 +2,30 @@ package io.aitta.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchException;
 
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
-import io.aitta.proto.v1.SetRequest;
-import io.aitta.proto.v1.SetResponse;
+import io.aitta.proto.v1.AcquireRequest;
+import io.aitta.proto.v1.AcquireResponse;
+import io.aitta.proto.v1.Claim;
+import io.aitta.proto.v1.LockingGrpc;
+import io.aitta.proto.v1.ReleaseResponse;
+import io.aitta.proto.v1.RenewResponse;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.Status;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -30,13 +44,14 @@ class MutexTest extends SingleNodeFixture {
             var waiter =
                     new FutureTask<>(other.table("default").mutex("{a}lock").withLease(Duration.ofHours(1))::acquire);
             new Thread(waiter).start();
-            Await.until("it waits", () -> proxy.responses(SetResponse.class).size() == 2);
+            Await.until(
+                    "it waits", () -> !proxy.responses(AcquireResponse.class).isEmpty());
             assertThat(mutex.tryAcquire(Duration.ofMillis(50))).isEmpty();
 
             first.close();
 
             try (var second = waiter.get()) {
-                assertThat(proxy.requests(SetRequest.class)).as("no polling").hasSize(3);
+                assertThat(proxy.received()).as("no polling").isEmpty();
                 assertThat(second.token()).isGreaterThan(first.token());
                 first.close();
                 assertThat(mayWrite(first)).isFalse();
@@ -51,42 +66,206 @@ class MutexTest extends SingleNodeFixture {
                 .succeeded();
     }
 
-    @Test
-    @Tag("slow")
-    void aLeaseIsKeptAliveAndItsLossIsReportedBeforeAnotherAcquires() throws Exception {
-        var holder = AittaClient.builder().endpoints(endpoints()).build();
-        var first = holder.table("default")
+    /** Starts a waiter, and returns once the proxy has seen that it has its place in the queue. */
+    private static FutureTask<Lease> enqueue(GrpcProxy proxy, Mutex mutex) {
+        int before = proxy.responses(AcquireResponse.class).size();
+        var waiter = new FutureTask<>(mutex::acquire);
+        new Thread(waiter).start();
+        Await.until("it waits", () -> proxy.responses(AcquireResponse.class).size() > before);
+        return waiter;
+    }
+
+    private static Mutex mutexOf(AittaClient client) {
+        return client.table("default")
+                .withDeadline(Duration.ofSeconds(40))
                 .mutex("{a}lock")
-                .withLease(Duration.ofSeconds(2))
-                .acquire();
-        assertThat(mutex.tryAcquire(Duration.ofMillis(2500))).isEmpty();
-        assertThat(first.isHeld()).isTrue();
+                .withLease(Duration.ofHours(1));
+    }
 
-        holder.close();
+    @Test
+    void waitersGetTheLockInTheOrderOfArrivalAndACancelledOneLeaves() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint());
+                var other = proxy.connect()) {
+            var first = mutex.acquire();
+            var waiters = Stream.generate(() -> enqueue(proxy, mutexOf(other)))
+                    .limit(4)
+                    .toList();
+            waiters.get(1).cancel(true);
+            Await.until(
+                    "it has left", () -> !proxy.responses(ReleaseResponse.class).isEmpty());
 
-        try (var second = mutex.tryAcquire(Duration.ofSeconds(8)).orElseThrow()) {
-            assertThat(first.lost()).isCompleted();
-            assertThat(first.isHeld()).isFalse();
-            assertThat(second.token()).isGreaterThan(first.token());
+            first.close();
+
+            for (int turn : new int[] {0, 2, 3}) {
+                waiters.get(turn).get().close();
+            }
+        }
+    }
+
+    @Test
+    void aWaiterMovesToAnotherNodeIfItsOwnDies() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint(), 2);
+                var other = proxy.connect()) {
+            // The client must know the topology, to send the waiter to the primary.
+            Await.until("it routes", () -> {
+                other.table("default").get("k").await();
+                return proxy.last().header().getEpoch() > 0;
+            });
+            var first = mutex.acquire();
+            var waiter = enqueue(proxy, mutexOf(other));
+
+            proxy.kill(proxy.primaryOf(0));
+            first.close();
+
+            try (var second = waiter.get()) {
+                assertThat(mayWrite(second)).isTrue();
+            }
         }
     }
 
     @Test
     @Tag("slow")
-    void aSlowResponseDoesNotMakeAFreeLockLookTaken() throws Exception {
+    void aWaiterRepeatsItsCallIfTheHeartbeatsStop() throws Exception {
         try (var proxy = new GrpcProxy(aitta.endpoint());
                 var other = proxy.connect()) {
-            proxy.edit(SetResponse.class, response -> {
-                Await.pass(Duration.ofMillis(response.hasPrevious() ? 0 : 500));
-                return response;
+            var claims = new CopyOnWriteArrayList<Claim>();
+            proxy.edit(AcquireRequest.class, request -> {
+                claims.add(request.getClaim());
+                return request;
             });
-            other.table("default")
-                    .mutex("slow")
-                    .withLease(Duration.ofSeconds(1))
-                    .tryAcquire(Duration.ZERO)
-                    .orElseThrow()
-                    .close();
+            var first = mutex.acquire();
+            var waiter = enqueue(proxy, mutexOf(other));
+
+            // The connection stays healthy, as that to a proxy in front of a frozen node does.
+            proxy.muteStreams();
+            Await.until("the call is repeated", () -> claims.size() > 1);
+            first.close();
+
+            waiter.get().close();
+            assertThat(claims.get(1)).isEqualTo(claims.get(0));
         }
+    }
+
+    @Test
+    void anInterruptedAcquireReleasesAGrantThatWasOnItsWay() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint());
+                var other = proxy.connect()) {
+            var thrown = new CompletableFuture<Exception>();
+            var waiter = new Thread(() -> thrown.complete(catchException(mutexOf(other)::acquire)));
+            proxy.edit(AcquireResponse.class, grant -> {
+                waiter.interrupt();
+                Await.until("the interrupt is noticed", () -> !waiter.isInterrupted());
+                return grant;
+            });
+            waiter.start();
+
+            assertThat(thrown.get()).isInstanceOf(InterruptedException.class);
+            Await.until("the lock is free", () -> !table.exists("{a}lock").await());
+        }
+    }
+
+    @Test
+    void anInterruptedThreadReleasesItsLockAndStaysInterrupted() throws Exception {
+        var lease = mutex.acquire();
+        Thread.currentThread().interrupt();
+        lease.close();
+        assertThat(Thread.interrupted()).isTrue();
+        mutex.tryAcquire(Duration.ZERO).orElseThrow().close();
+    }
+
+    @Test
+    void closingTheClientReportsTheLossAndReleasesItsLocks() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint())) {
+            var other = proxy.connect();
+            var lease = mutexOf(other).acquire();
+            var waiter = enqueue(proxy, mutexOf(other));
+
+            other.close();
+
+            assertThat(lease.isHeld()).isFalse();
+            lease.lost().toCompletableFuture().get();
+            assertThatThrownBy(waiter::get).hasMessageContaining("the client is closed");
+            mutex.tryAcquire(Duration.ofSeconds(30)).orElseThrow().close();
+            lease.close();
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void aLeaseIsKeptAliveAndItsLossIsReportedBeforeAnotherAcquires() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint());
+                var holder = proxy.connect()) {
+            var first = mutexOf(holder).withLease(Duration.ofSeconds(2)).acquire();
+            assertThat(mutex.tryAcquire(Duration.ofMillis(2500))).isEmpty();
+            assertThat(first.isHeld()).isTrue();
+
+            proxy.kill(0);
+
+            try (var second = mutex.tryAcquire(Duration.ofSeconds(30)).orElseThrow()) {
+                assertThat(first.lost()).isCompleted();
+                assertThat(first.isHeld()).isFalse();
+                assertThat(second.token()).isGreaterThan(first.token());
+                first.close();
+            }
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void aLateGrantIsRenewedBeforeItIsUsed() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint());
+                var other = proxy.connect()) {
+            proxy.edit(AcquireResponse.class, grant -> {
+                Await.pass(Duration.ofMillis(1100));
+                return grant;
+            });
+            try (var lease = mutexOf(other)
+                    .withLease(Duration.ofSeconds(5))
+                    .tryAcquire(Duration.ZERO)
+                    .orElseThrow()) {
+                assertThat(proxy.responses(RenewResponse.class))
+                        .extracting(RenewResponse::getToken)
+                        .contains(lease.token());
+            }
+        }
+    }
+
+    @Test
+    void aNodeWithoutTheServiceIsSkippedOrElseExplained() throws Exception {
+        var oldNodes = new AtomicInteger(1);
+        var port = new AtomicInteger();
+        try (var proxy = new GrpcProxy(
+                        aitta.endpoint(),
+                        2,
+                        server -> server.intercept(withoutLocks(port.getAndIncrement(), oldNodes)));
+                var other = proxy.connect()) {
+            for (int i = 0; i < 3; i++) {
+                mutexOf(other).acquire().close();
+            }
+            oldNodes.set(2);
+            assertThatThrownBy(mutexOf(other)::acquire)
+                    .isInstanceOf(AittaException.Rejected.class)
+                    .hasMessageContaining("added in Aitta 0.6.0");
+            assertThatThrownBy(other.table("default").election("e").leader()::await)
+                    .hasMessageContaining("added in Aitta 0.6.0");
+        }
+    }
+
+    /** Makes the first ports of a proxy reject the lock service, as nodes of 0.5.0 do. */
+    private static ServerInterceptor withoutLocks(int port, AtomicInteger oldNodes) {
+        return new ServerInterceptor() {
+            @Override
+            public <Q, R> ServerCall.Listener<Q> interceptCall(
+                    ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+                if (port < oldNodes.get()
+                        && LockingGrpc.SERVICE_NAME.equals(
+                                call.getMethodDescriptor().getServiceName())) {
+                    call.close(Status.UNIMPLEMENTED, new Metadata());
+                    return new ServerCall.Listener<>() {};
+                }
+                return next.startCall(call, headers);
+            }
+        };
     }
 
     @Test
@@ -103,9 +282,10 @@ class MutexTest extends SingleNodeFixture {
         var observing = election.observe(seen::add);
         assertThat(seen.take()).contains("ann");
         ann.close();
+        assertThat(seen.take()).isEmpty();
+        assertThat(election.leader().await()).isEmpty();
         var bob = election.campaign("bob");
 
-        assertThat(seen.take()).isEmpty();
         assertThat(seen.take()).contains("bob");
         assertThat(election.leader().await()).contains("bob");
         observing.cancel(false);

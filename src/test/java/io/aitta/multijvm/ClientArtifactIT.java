@@ -31,7 +31,9 @@ class ClientArtifactIT {
         try (var project = new EmptyProject(dir, snippet(PAGE, "xml"))) {
             project.maven(CLIENT_POM, List.of("install"));
             String classPath = project.build();
-            assertThat(classPath).contains("aitta-client").doesNotContain("scala", "pekko", "rocksdb", "jackson", "micrometer");
+            assertThat(classPath)
+                    .contains("aitta-client")
+                    .doesNotContain("scala", "pekko", "rocksdb", "jackson", "micrometer");
 
             Path program = project.write(
                     "Hello.java",
@@ -45,7 +47,8 @@ class ClientArtifactIT {
 
     @Test
     void theClientHasTheVersionsOfTheServer() throws IOException {
-        for (String property : List.of("grpc.version", "protobuf.version", "jspecify.version", "jackson.version", "micrometer.version")) {
+        for (String property : List.of(
+                "grpc.version", "protobuf.version", "jspecify.version", "jackson.version", "micrometer.version")) {
             String element = "<" + property + ">([^<]+)<";
             assertThat(found(element, CLIENT_POM)).as(property).isEqualTo(found(element, AITTA_POM));
         }

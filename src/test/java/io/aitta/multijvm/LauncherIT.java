@@ -64,6 +64,12 @@ class LauncherIT {
         try (var quickstart =
                 start("quickstart", "--nodes=1", "--base-port=" + port, "--data-dir=" + dir.resolve("data"))) {
             Installation.awaitReady(quickstart);
+            // A command that has not connected to a node has loaded too few classes for a useful archive.
+            try (var help = start("--help")) {
+                assertThat(help.result().out()).contains("quickstart");
+            }
+            assertThat(installation.archives()).doesNotContain(ARCHIVE);
+
             try (var killed = start("set", "greeting", "hello")) {
                 Await.until(
                         killed::errors,

@@ -67,6 +67,7 @@ record Deployment(String name, String settings, Stores stores) {
         String settings = "JDK " + version(jdk.resolve("bin/java").toString()) + ", `" + javaOptions + "`";
         var builder = AittaClient.builder()
                 .endpoints(NodePlan.HOST + ":" + servers.startAitta(launcher, jdk, javaOptions))
+                .callbackExecutor(Runnable::run)
                 .deadline(Trial.TIMEOUT);
         AittaClient streaming = builder.build();
         clients.register(streaming::close);

@@ -1,6 +1,5 @@
 package io.aitta.client.transport;
 
-import io.grpc.ClientInterceptor;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Empty;
 import io.aitta.client.AittaException;
@@ -10,6 +9,7 @@ import io.aitta.proto.v1.GetTopologyRequest;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
 import io.grpc.ClientStreamTracer;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -87,7 +87,12 @@ public final class Transport implements AutoCloseable {
      * @param executor runs the handlers of responses, and sends the calls that arrive while others are in flight
      * @param timer runs deadline and health checks. The caller must shut it down after closing this transport
      */
-    public Transport(Credentials credentials, boolean pipelining, List<ClientInterceptor> interceptors, Executor executor, ScheduledExecutorService timer) {
+    public Transport(
+            Credentials credentials,
+            boolean pipelining,
+            List<ClientInterceptor> interceptors,
+            Executor executor,
+            ScheduledExecutorService timer) {
         this.credentials = credentials;
         this.pipelining = pipelining;
         this.interceptors = List.copyOf(interceptors);
@@ -206,8 +211,8 @@ public final class Transport implements AutoCloseable {
                 }
                 Status why = connection.streamClosed(status);
                 if (!status.isOk() || !observer.completed()) {
- observer.ended(credentials.renewAfter(Failures.of(why, trailers, sent.get(), false, node)));
-}
+                    observer.ended(credentials.renewAfter(Failures.of(why, trailers, sent.get(), false, node)));
+                }
             }
         });
         return call;
@@ -278,7 +283,9 @@ public final class Transport implements AutoCloseable {
     }
 
     private NettyChannelBuilder channelTo(Endpoint node) {
-        var channel = node.host().contains("_") ? UnderscoreResolver.channelTo(node) : NettyChannelBuilder.forAddress(node.host(), node.port());
+        var channel = node.host().contains("_")
+                ? UnderscoreResolver.channelTo(node)
+                : NettyChannelBuilder.forAddress(node.host(), node.port());
         channel.executor(executor)
                 .maxInboundMessageSize(MAX_INBOUND_BYTES)
                 .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS);

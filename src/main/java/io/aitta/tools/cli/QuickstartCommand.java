@@ -87,7 +87,8 @@ final class QuickstartCommand extends CliCommand {
         List<NodePlan> plans = NodePlan.of(nodes, basePort, data);
         Optional<CdsArchive> archive = CdsArchive.forNodes();
         var archiver = new Thread(
-                () -> archive.ifPresent(missing -> missing.write(ServeCommand.class.getName(), io().err(), false)), "aitta-cds");
+                () -> archive.ifPresent(missing -> missing.write(ServeCommand.class.getName(), io().err(), false)),
+                "aitta-cds");
         int status;
         try (var cluster = new LocalCluster(plans, () -> removeIfTemporary(data))) {
             long begin = System.nanoTime();

@@ -1,6 +1,5 @@
 package io.aitta.client.transport;
 
-import io.aitta.proto.v1.LockingGrpc;
 import com.google.protobuf.Any;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
@@ -17,6 +16,7 @@ import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.LoadsGrpc;
+import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -290,6 +290,11 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
                 stream -> stream.end(Status.UNAVAILABLE.withDescription("cut").asRuntimeException()));
     }
 
+    /** Drops all further messages of the open server streams, but keeps the streams open. */
+    public void muteStreams() {
+        streams.forEach(stream -> stream.muted = true);
+    }
+
     /** Returns the port that is presented as the primary of a partition. */
     public int primaryOf(int partition) {
         return (partition + primaryShift) % endpoints.size();
@@ -416,6 +421,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
         private final ClientCall<Message, Message> call;
         private final ServerCallStreamObserver<Message> client;
         private volatile boolean open = true;
+        private volatile boolean muted;
         private boolean requested;
 
         Relay(ClientCall<Message, Message> call, ServerCallStreamObserver<Message> client) {
@@ -451,7 +457,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
         public synchronized void onMessage(Message response) {
             requested = false;
             try {
-                if (open) {
+                if (open && !muted) {
                     client.onNext(toClient(response));
                     requestIfReady();
                 }

@@ -167,6 +167,8 @@ final class BenchCommand extends CliCommand {
         var builder = AittaClient.builder()
                 .endpoints(settings.parsedEndpoints())
                 .deadline(settings.timeout())
+                // The callbacks do not block, and a thread switch would add to the measured latency.
+                .callbackExecutor(Runnable::run)
                 .pipelining(pipelining());
         settings.security().applyTo(builder);
         try (AittaClient client = builder.build()) {

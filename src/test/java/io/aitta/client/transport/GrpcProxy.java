@@ -16,6 +16,7 @@ import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.LoadsGrpc;
+import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -135,6 +136,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
                     KvGrpc.getServiceDescriptor(),
                     AdminGrpc.getServiceDescriptor(),
                     BackupGrpc.getServiceDescriptor(),
+                    LockingGrpc.getServiceDescriptor(),
                     LoadsGrpc.getServiceDescriptor())) {
                 var definition = ServerServiceDefinition.builder(service);
                 for (var method : service.getMethods()) {
@@ -288,6 +290,11 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
                 stream -> stream.end(Status.UNAVAILABLE.withDescription("cut").asRuntimeException()));
     }
 
+    /** Drops all further messages of the open server streams, but keeps the streams open. */
+    public void muteStreams() {
+        streams.forEach(stream -> stream.muted = true);
+    }
+
     /** Returns the port that is presented as the primary of a partition. */
     public int primaryOf(int partition) {
         return (partition + primaryShift) % endpoints.size();
@@ -414,6 +421,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
         private final ClientCall<Message, Message> call;
         private final ServerCallStreamObserver<Message> client;
         private volatile boolean open = true;
+        private volatile boolean muted;
         private boolean requested;
 
         Relay(ClientCall<Message, Message> call, ServerCallStreamObserver<Message> client) {
@@ -449,7 +457,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
         public synchronized void onMessage(Message response) {
             requested = false;
             try {
-                if (open) {
+                if (open && !muted) {
                     client.onNext(toClient(response));
                     requestIfReady();
                 }

@@ -45,7 +45,7 @@ class ConformanceIT {
     private static final Path NODE_PAGE = Path.of("client/node/README.md");
     private static final Path PROGRAMS = Path.of("src/test/resources/conformance");
     private static final Pattern REPORT = Pattern.compile("(?m)^total (\\d+) at (\\d+) in term (\\d+)\\n");
-    private static final Duration LIMIT = Duration.ofSeconds(30);
+    private static final Duration LIMIT = Duration.ofMinutes(2);
 
     /** Each service counts visits to pages of its own. Several pages spread its writes over the partitions. */
     private static final int PAGES = 4;

@@ -158,7 +158,14 @@ class ConformanceIT {
                         .join());
             }
             var environment = Map.of(
-                    "PORT", "" + node.ports().grpc(), "CA", ca.authority().toString(), "WRITER", writer, "READER", reader);
+                    "PORT",
+                    "" + node.ports().grpc(),
+                    "CA",
+                    ca.authority().toString(),
+                    "WRITER",
+                    writer,
+                    "READER",
+                    reader);
             run(environment, packages.python(), PROGRAMS.resolve("features.py").toString());
             run(environment, "node", write("features.js", Files.readString(PROGRAMS.resolve("features.js"))));
         } finally {
@@ -202,7 +209,8 @@ class ConformanceIT {
             TimeUnit.MILLISECONDS.sleep(50);
         }
         var last = lastChanges();
-        awaitEach("sees visit " + visits + " while " + state, output -> last.stream().allMatch(output::contains));
+        awaitEach("sees visit " + visits + " while " + state, output -> last.stream()
+                .allMatch(output::contains));
         stage.say("all services work while %s", state);
         // The next fault meets these writes, and events for which the watches have no token yet.
         IntStream.range(0, 10).forEach(i -> visit());
@@ -268,7 +276,9 @@ class ConformanceIT {
             assertThat(later.term()).as("%s follows %s", later, earlier).isGreaterThanOrEqualTo(lowestTerm);
             assertThat(later.total()).as("%s follows %s", later, earlier).isGreaterThanOrEqualTo(earlier.total());
         }
-        stage.say("%d reports, in %d terms", reports.size(), reports.stream().map(Report::term).distinct().count());
+        stage.say(
+                "%d reports, in %d terms",
+                reports.size(), reports.stream().map(Report::term).distinct().count());
     }
 
     private static String write(String name, String content) throws IOException {

@@ -29,6 +29,9 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     /** A node may end the wait this much too early by the client's clock. */
     private static final long TIMER_TOLERANCE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+    /** A node may spend this long on removing the waiters of a failed node, before it responds to a call that does not wait. */
+    private static final Duration QUEUE_CLEANUP = Duration.ofSeconds(3);
+
     /** How often a late grant is renewed before the cluster counts as too slow for the lease. */
     private static final int MAX_CONFIRMATIONS = 2;
 
@@ -86,10 +89,10 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
             stream.request(1);
             stream.start();
             long deadlineNanos = RetryingInvoker.nanos(scope.deadline());
-            if (!isPatient && !isDoneWithin(responded, deadlineNanos)) {
+            if (!isPatient && !isDoneWithin(responded, deadlineNanos + allowedDelay().toNanos())) {
                 throw lastFailure.withCurrentStack();
             }
-            if (!isDoneWithin(outcome, endNanos - System.nanoTime() + deadlineNanos)) {
+            if (!isDoneWithin(outcome, Math.max(0, endNanos - System.nanoTime()) + deadlineNanos)) {
                 return Optional.empty();
             }
             Optional<AcquireResponse> grant = outcome.join();
@@ -196,7 +199,11 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
 
     @Override
     public Duration maxSilence(boolean isFirst) {
-        return Locks.maxSilence(isFirst, scope.deadline());
+        return Locks.maxSilence(isFirst, scope.deadline()).plus(allowedDelay());
+    }
+
+    private Duration allowedDelay() {
+        return endNanos - System.nanoTime() <= 0 ? QUEUE_CLEANUP : Duration.ZERO;
     }
 
     @Override

@@ -69,7 +69,7 @@ public final class Mutex {
      * queue, and releases a grant that was on its way.
      *
      * @param timeout the maximum time to wait; zero for a single attempt. A request in flight can extend the wait by up
-     *     to the table's deadline
+     *     to the table's deadline, and by some more seconds if a node with waiters has failed
      * @return empty if the lock was not acquired in time
      * @throws AittaException if no node responds within the table's deadline; with WRONG_TYPE if the key holds other
      *     data

@@ -147,6 +147,15 @@ class MutexTest extends SingleNodeFixture {
     }
 
     @Test
+    @Tag("slow")
+    void aSingleAttemptGetsPastTheWaiterOfAFailedNode() throws Exception {
+        table.set("{a}lock:lock-queue", "+ waiter failed-node\n").await();
+        try (var client = AittaClient.builder().endpoints(endpoints()).build()) {
+            client.table("default").mutex("{a}lock").tryAcquire(Duration.ZERO).orElseThrow().close();
+        }
+    }
+
+    @Test
     void anInterruptedAcquireReleasesAGrantThatWasOnItsWay() throws Exception {
         try (var proxy = new GrpcProxy(aitta.endpoint());
                 var other = proxy.connect()) {

@@ -1,5 +1,8 @@
 package io.aitta.client.transport;
 
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Empty;
 import io.aitta.client.AittaException;
@@ -130,17 +133,35 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Asks a node for the id of its cluster; empty if the node does not respond within two seconds. Does not block, and
+     * Asks a node for the id of its cluster; empty if its name does not resolve, or if it does not respond within two
+     * seconds. Does not block, and
      * never fails.
      */
     public CompletionStage<String> clusterIdAt(Endpoint node) {
-        return callAlone(
+        // Behind a proxy, the nodes' names often do not resolve. A gRPC channel would keep trying, and log a stack trace
+        // each time. A lookup can block for long, so it gets a thread of its own.
+        return CompletableFuture.runAsync(() -> resolve(node), Transport::startLookup)
+                .thenCompose(resolved -> callAlone(
                         node,
                         AdminGrpc.getGetTopologyMethod(),
                         GetTopologyRequest.getDefaultInstance(),
                         PROBE_TIMEOUT,
-                        false)
+                        false))
                 .handle((topology, failure) -> failure == null ? topology.getClusterId() : "");
+    }
+
+    private static InetAddress[] resolve(Endpoint node) {
+        try {
+            return InetAddress.getAllByName(node.host());
+        } catch (UnknownHostException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void startLookup(Runnable lookup) {
+        var thread = new Thread(lookup, "aitta-client-lookup");
+        thread.setDaemon(true);
+        thread.start();
     }
 
     private <Q, R> CompletionStage<R> callAlone(

@@ -31,6 +31,7 @@ final class Callbacks implements Executor {
     private final ThreadPoolExecutor pool;
     private final AtomicBoolean isMonitoring = new AtomicBoolean();
 
+    @SuppressWarnings("ErroneousThreadPoolConstructorChecker") // resize raises the core size
     Callbacks(@Nullable Executor chosen, ThreadFactory threads) {
         this.chosen = chosen;
         pool = new ThreadPoolExecutor(

@@ -89,7 +89,8 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
             stream.request(1);
             stream.start();
             long deadlineNanos = RetryingInvoker.nanos(scope.deadline());
-            if (!isPatient && !isDoneWithin(responded, deadlineNanos + allowedDelay().toNanos())) {
+            if (!isPatient
+                    && !isDoneWithin(responded, deadlineNanos + allowedDelay().toNanos())) {
                 throw lastFailure.withCurrentStack();
             }
             if (!isDoneWithin(outcome, Math.max(0, endNanos - System.nanoTime()) + deadlineNanos)) {

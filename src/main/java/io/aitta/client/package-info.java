@@ -28,7 +28,7 @@
  *
  * <p>Callbacks run on an {@linkplain io.aitta.client.AittaClient.Builder#callbackExecutor executor}, and may block. A
  * {@link io.aitta.client.TypedTable} stores objects instead of bytes. A {@link io.aitta.client.Scan} and a {@link
- * io.aitta.client.ChangeFeed} are also {@link java.util.concurrent.Flow.Publisher}s. {@link io.aitta.client.Mutex} and
+ * io.aitta.client.ChangeFeed} are also publishers of reactive streams. {@link io.aitta.client.Mutex} and
  * {@link io.aitta.client.Election} use the lock service of the nodes.
  *
  * <p>A write can depend on a condition:

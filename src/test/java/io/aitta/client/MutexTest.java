@@ -151,7 +151,11 @@ class MutexTest extends SingleNodeFixture {
     void aSingleAttemptGetsPastTheWaiterOfAFailedNode() throws Exception {
         table.set("{a}lock:lock-queue", "+ waiter failed-node\n").await();
         try (var client = AittaClient.builder().endpoints(endpoints()).build()) {
-            client.table("default").mutex("{a}lock").tryAcquire(Duration.ZERO).orElseThrow().close();
+            client.table("default")
+                    .mutex("{a}lock")
+                    .tryAcquire(Duration.ZERO)
+                    .orElseThrow()
+                    .close();
         }
     }
 

@@ -263,7 +263,8 @@ public final class LockService {
 
     /** The change request of a cancelled stream ends with its timer, within {@link #PROGRESS}. */
     private Source<ObserveResponse, NotUsed> holdersOf(LockKeys keys) {
-        var read = keys.transaction().addThenOperations(LockKeys.get(keys.key())).build();
+        var read =
+                keys.transaction().addThenOperations(LockKeys.get(keys.key())).build();
         return Source.unfoldAsync(Optional.<Observed>empty(), last -> last.map(
                                 known -> changed(keys, known.header, known.nanosUntilProgress()))
                         .orElseGet(() -> CompletableFuture.completedFuture(true))
@@ -280,7 +281,8 @@ public final class LockService {
             holder.setClaim(LockKeys.claimIn(read.getResults(0).getValue()));
         }
         var response = holder.build();
-        Optional<Observed> unchanged = last.filter(known -> known.sent.equals(response) && known.nanosUntilProgress() > 0);
+        Optional<Observed> unchanged =
+                last.filter(known -> known.sent.equals(response) && known.nanosUntilProgress() > 0);
         long sentNanos = unchanged.map(Observed::sentNanos).orElseGet(System::nanoTime);
         return Pair.create(
                 Optional.of(new Observed(read.getHeader(), response, sentNanos)),

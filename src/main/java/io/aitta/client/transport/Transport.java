@@ -1,8 +1,5 @@
 package io.aitta.client.transport;
 
-import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Empty;
 import io.aitta.client.AittaException;
@@ -21,6 +18,9 @@ import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.protobuf.ProtoUtils;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -138,7 +138,8 @@ public final class Transport implements AutoCloseable {
      * never fails.
      */
     public CompletionStage<String> clusterIdAt(Endpoint node) {
-        // Behind a proxy, the nodes' names often do not resolve. A gRPC channel would keep trying, and log a stack trace
+        // Behind a proxy, the nodes' names often do not resolve. A gRPC channel would keep trying, and log a stack
+        // trace
         // each time. A lookup can block for long, so it gets a thread of its own.
         return CompletableFuture.runAsync(() -> resolve(node), Transport::startLookup)
                 .thenCompose(resolved -> callAlone(

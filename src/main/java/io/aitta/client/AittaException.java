@@ -136,7 +136,9 @@ public abstract sealed class AittaException extends RuntimeException {
          * values, so an earlier attempt may have succeeded.
          */
         boolean isDefinitive() {
-            return kind == Kind.BAD_INPUT && reason() != ErrorReason.VALUE_TOO_LARGE && reason() != ErrorReason.REQUEST_TOO_LARGE;
+            return kind == Kind.BAD_INPUT
+                    && reason() != ErrorReason.VALUE_TOO_LARGE
+                    && reason() != ErrorReason.REQUEST_TOO_LARGE;
         }
 
         /**

@@ -1,13 +1,12 @@
 package io.aitta.kv;
 
-import io.aitta.proto.record.v1.RequestWindows;
-import io.aitta.kv.rows.RequestRows;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.MeteredRows;
@@ -15,6 +14,7 @@ import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.RequestWindows;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.record.v1.Wait;

@@ -72,7 +72,8 @@ final class RememberedRequests {
                     ErrorReason.REQUEST_ID_REUSED,
                     "an earlier attempt has removed only some of the keys, and the table was merged since");
         }
-        return Optional.of(keys.rows().parse(Outcome.parser(), found.get().getOutcome().toByteArray()));
+        return Optional.of(
+                keys.rows().parse(Outcome.parser(), found.get().getOutcome().toByteArray()));
     }
 
     private Optional<StoredRequest> findIn(int bucket) {

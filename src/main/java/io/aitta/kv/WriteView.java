@@ -2,9 +2,6 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.proto.record.v1.SnapshotRow;
-import io.aitta.proto.record.v1.RequestWindows;
-import io.aitta.kv.rows.RequestRows;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -14,6 +11,7 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LiveImportState;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.kv.rows.RowReader;
@@ -36,6 +34,8 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
+import io.aitta.proto.record.v1.RequestWindows;
+import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.WatchedKey;

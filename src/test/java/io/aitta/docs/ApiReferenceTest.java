@@ -2,7 +2,6 @@ package io.aitta.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.LockProto;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import io.aitta.api.http.ApiRoute;
 import io.aitta.proto.v1.AdminProto;
@@ -11,6 +10,7 @@ import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.LoadProto;
+import io.aitta.proto.v1.LockProto;
 import io.aitta.proto.v1.RedisProto;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -55,7 +55,7 @@ class ApiReferenceTest {
                 .map(file -> Path.of(file.getName()).getFileName().toString());
         // The options of methods appear with each method.
         assertThat(Path.of("src/main/proto/aitta/v1").toFile().list())
-                .filteredOn(file -> !file.equals("options.proto"))
+                .filteredOn(file -> file.endsWith(".proto") && !file.equals("options.proto"))
                 .containsExactlyInAnyOrderElementsOf(documented.toList());
     }
 }

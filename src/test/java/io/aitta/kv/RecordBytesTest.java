@@ -153,6 +153,6 @@ class RecordBytesTest {
 
         assertThatThrownBy(() -> EffectsCodec.decode(entry))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("a log entry has record version " + version + "; this release reads versions 7 to 10");
+                .hasMessage("a log entry has record version " + version + "; this release reads versions 7 to 11");
     }
 }

@@ -32,8 +32,10 @@ class RememberedRequestsTest {
         run(increment, LAST_MILLI);
         run(Operations.removeExpired(10), LAST_MILLI + WINDOW_MILLIS);
 
-        assertThat(run(increment, LAST_MILLI + WINDOW_MILLIS).getRedis().getInteger()).isEqualTo(1);
-        assertThat(run(increment, LAST_MILLI + WINDOW_MILLIS + 1).getRedis().getInteger()).isEqualTo(2);
+        assertThat(run(increment, LAST_MILLI + WINDOW_MILLIS).getRedis().getInteger())
+                .isEqualTo(1);
+        assertThat(run(increment, LAST_MILLI + WINDOW_MILLIS + 1).getRedis().getInteger())
+                .isEqualTo(2);
     }
 
     @Test
@@ -57,7 +59,9 @@ class RememberedRequestsTest {
         diskFull = Optional.of("the disk is full");
 
         assertThat(run(increment, LAST_MILLI).getRedis().getInteger()).isEqualTo(1);
-        assertThat(run(withId(2, Commands.write("incr", "n")), LAST_MILLI).getRejected().getReason())
+        assertThat(run(withId(2, Commands.write("incr", "n")), LAST_MILLI)
+                        .getRejected()
+                        .getReason())
                 .isEqualTo(ErrorReason.DISK_FULL);
     }
 
@@ -74,7 +78,8 @@ class RememberedRequestsTest {
     private static byte[] withId(int id, byte[] operation) {
         var hash = ByteString.copyFromUtf8(Integer.toString(id).repeat(RequestRows.HASH_BYTES));
         return Operations.with(
-                operation, Operation.newBuilder().setRequestId(RequestId.newBuilder().setHash(hash)));
+                operation,
+                Operation.newBuilder().setRequestId(RequestId.newBuilder().setHash(hash)));
     }
 
     /** Each operation has a new primary. */

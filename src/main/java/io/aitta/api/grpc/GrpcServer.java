@@ -2,10 +2,6 @@ package io.aitta.api.grpc;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.api.keys.RequestValidator;
-import io.aitta.api.locks.LockService;
-import io.aitta.proto.v1.Locking;
-import io.aitta.proto.v1.LockProto;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
@@ -15,6 +11,8 @@ import io.aitta.api.Call;
 import io.aitta.api.CommandService;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
+import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.locks.LockService;
 import io.aitta.api.watch.BackupService;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.types.CollectionCodec;
@@ -35,6 +33,8 @@ import io.aitta.proto.v1.Kv;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.LoadProto;
 import io.aitta.proto.v1.Loads;
+import io.aitta.proto.v1.LockProto;
+import io.aitta.proto.v1.Locking;
 import io.grpc.health.v1.Health;
 import io.grpc.health.v1.HealthProto;
 import java.net.InetSocketAddress;
@@ -171,7 +171,8 @@ public final class GrpcServer {
         });
     }
 
-    private static List<Rpc> bind(Services services, Function<Call, KvService> kv, LockService locks, RequestRecorder recorder) {
+    private static List<Rpc> bind(
+            Services services, Function<Call, KvService> kv, LockService locks, RequestRecorder recorder) {
         Function<Call, Backup> backup = call -> new BackupService(
                 services.partitions(), services.commands(), services.collections(), services.routing(), call);
         var health = new HealthService(

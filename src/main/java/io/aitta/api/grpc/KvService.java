@@ -1,6 +1,5 @@
 package io.aitta.api.grpc;
 
-import io.aitta.proto.v1.RequestHeader;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -57,6 +56,7 @@ import io.aitta.proto.v1.PersistRequest;
 import io.aitta.proto.v1.PersistResponse;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
+import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
 import io.aitta.proto.v1.SetFieldsRequest;
@@ -173,7 +173,10 @@ record KvService(
 
     /** With a request id, the whole call fails if a retry may help some key, because gRPC retries only by the call's status. */
     private <R> CompletionStage<R> writeBatch(
-            String table, RequestHeader header, Supplier<CompletionStage<R>> attempt, Function<R, List<KeyError>> errors) {
+            String table,
+            RequestHeader header,
+            Supplier<CompletionStage<R>> attempt,
+            Function<R, List<KeyError>> errors) {
         var done = batch(table, false, attempt, errors);
         return header.getRequestId().isEmpty()
                 ? done
@@ -196,8 +199,9 @@ record KvService(
                 && open.stream().allMatch(error -> error.getKind() == KeyError.Kind.KIND_UNAVAILABLE)) {
             throw ApiException.of(ErrorReason.valueOf(first.getReason()), first.getMessage());
         }
-        String message = open.size() + " of " + errors.size() + " keys may not be written; send the same request again. "
-                + first.getReason() + ": " + first.getMessage();
+        String message =
+                open.size() + " of " + errors.size() + " keys may not be written; send the same request again. "
+                        + first.getReason() + ": " + first.getMessage();
         throw ApiException.outcomeUnknown(message, call.isExpired()).ofRepeatableRequest();
     }
 

@@ -1,9 +1,8 @@
 package io.aitta.api.http;
 
-import io.aitta.proto.v1.RequestHeader;
-import com.google.common.base.CharMatcher;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.base.CharMatcher;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
@@ -22,6 +21,7 @@ import io.aitta.platform.metrics.RequestMetrics.Kind;
 import io.aitta.platform.security.AuditLog;
 import io.aitta.proto.v1.ApiError;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RequestHeader;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -273,7 +273,9 @@ final class ApiServer {
         }
         var field = message.getDescriptorForType().findFieldByName("header");
         var header = RequestHeader.newBuilder().mergeFrom((Message) message.getField(field));
-        return message.toBuilder().setField(field, header.setRequestId(id).build()).build();
+        return message.toBuilder()
+                .setField(field, header.setRequestId(id).build())
+                .build();
     }
 
     private RequestContext context(Found found, HttpRequest request) {

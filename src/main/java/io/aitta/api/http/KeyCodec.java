@@ -54,7 +54,9 @@ final class KeyCodec implements DataCodec {
     private static final Parameter MAX_STALENESS =
             new Parameter("query", "max_staleness_millis", "a number of milliseconds above zero");
     static final Parameter IDEMPOTENCY_KEY = new Parameter(
-            "header", "Idempotency-Key", "a unique text, such as a random UUID, with which a retry gets the first outcome");
+            "header",
+            "Idempotency-Key",
+            "a unique text, such as a random UUID, with which a retry gets the first outcome");
     private static final Parameter IF_MATCH =
             new Parameter("header", "If-Match", "one version, such as \"7\", or * for any");
     private static final Parameter IF_NONE_MATCH =

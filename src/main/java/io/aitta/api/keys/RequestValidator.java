@@ -135,7 +135,8 @@ public record RequestValidator(LimitSettings limits) {
     public Acknowledgement acknowledgement(RequestHeader header) {
         return switch (header.getAcknowledgement()) {
             case ACKNOWLEDGEMENT_UNSPECIFIED, ACKNOWLEDGEMENT_QUORUM -> Acknowledgement.QUORUM;
-            case ACKNOWLEDGEMENT_FAST -> header.hasSession() || !header.getRequestId().isEmpty() ? Acknowledgement.QUORUM : Acknowledgement.FAST;
+            case ACKNOWLEDGEMENT_FAST ->
+                header.hasSession() || !header.getRequestId().isEmpty() ? Acknowledgement.QUORUM : Acknowledgement.FAST;
             case UNRECOGNIZED ->
                 throw ApiException.inField(
                         ErrorReason.BAD_ACKNOWLEDGEMENT,

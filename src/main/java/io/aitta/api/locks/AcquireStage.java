@@ -1,6 +1,7 @@
 package io.aitta.api.locks;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.Call;
 import io.aitta.proto.v1.AcquireResponse;
 import java.util.function.Function;
 import org.apache.pekko.japi.function.Effect;
@@ -60,7 +61,7 @@ final class AcquireStage extends GraphStage<SourceShape<AcquireResponse>> {
         @Override
         public void preStart() {
             call = begin.apply(this);
-            scheduleWithFixedDelay(this, LockService.PROGRESS, LockService.PROGRESS);
+            scheduleWithFixedDelay(this, Call.PROGRESS_INTERVAL, Call.PROGRESS_INTERVAL);
         }
 
         @Override

@@ -47,9 +47,6 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /** Serves {@code Locking} on one node, and connects the {@link LockWaiters} of each lock with its table. Thread-safe. */
 public final class LockService {
-    /** How often a stream without news gets a response, so that a proxy does not close it. */
-    static final Duration PROGRESS = Duration.ofSeconds(5);
-
     /** The deadline of the transactions that waiting calls share. It covers the election of a primary. */
     private static final Duration DEADLINE = Duration.ofSeconds(5);
 
@@ -257,13 +254,14 @@ public final class LockService {
     /** What an observer has read last, and which response it was sent last, and when. */
     private record Observed(ResponseHeader header, ObserveResponse sent, long sentNanos) {
         long nanosUntilProgress() {
-            return PROGRESS.toNanos() - (System.nanoTime() - sentNanos);
+            return Call.PROGRESS_INTERVAL.toNanos() - (System.nanoTime() - sentNanos);
         }
     }
 
-    /** The change request of a cancelled stream ends with its timer, within {@link #PROGRESS}. */
+    /** The change request of a cancelled stream ends with its timer, within {@link Call#PROGRESS_INTERVAL}. */
     private Source<ObserveResponse, NotUsed> holdersOf(LockKeys keys) {
-        var read = keys.transaction().addThenOperations(LockKeys.get(keys.key())).build();
+        var read =
+                keys.transaction().addThenOperations(LockKeys.get(keys.key())).build();
         return Source.unfoldAsync(Optional.<Observed>empty(), last -> last.map(
                                 known -> changed(keys, known.header, known.nanosUntilProgress()))
                         .orElseGet(() -> CompletableFuture.completedFuture(true))
@@ -280,7 +278,8 @@ public final class LockService {
             holder.setClaim(LockKeys.claimIn(read.getResults(0).getValue()));
         }
         var response = holder.build();
-        Optional<Observed> unchanged = last.filter(known -> known.sent.equals(response) && known.nanosUntilProgress() > 0);
+        Optional<Observed> unchanged =
+                last.filter(known -> known.sent.equals(response) && known.nanosUntilProgress() > 0);
         long sentNanos = unchanged.map(Observed::sentNanos).orElseGet(System::nanoTime);
         return Pair.create(
                 Optional.of(new Observed(read.getHeader(), response, sentNanos)),

@@ -174,7 +174,8 @@ public final class LockWaiters {
         Long grant = abandoned.poll();
         View known = view;
         if (grant != null) {
-            // By its version, and not by its claim: another call of the client may have taken the claim over and delivered it.
+            // By its version, and not by its claim: another call of the client may have taken the claim over and
+            // delivered it.
             var release = keys.transaction()
                     .addCompares(LockKeys.hasVersion(keys.key(), grant))
                     .addThenOperations(LockKeys.delete(keys.key()));
@@ -192,8 +193,8 @@ public final class LockWaiters {
     private void proceedFrom(View known) {
         Waiter next = nextHolder(known);
         if (next != null) {
-            var ifUnchanged = keys.transaction()
-                    .addCompares(LockKeys.hasVersion(keys.key(), known.holder.getVersion()));
+            var ifUnchanged =
+                    keys.transaction().addCompares(LockKeys.hasVersion(keys.key(), known.holder.getVersion()));
             // The versions of a table that was dropped and created again repeat.
             known.claim.ifPresent(claim -> ifUnchanged.addCompares(keys.isHeldBy(claim)));
             send(ifUnchanged, next, "");
@@ -226,7 +227,8 @@ public final class LockWaiters {
 
     /** The local waiter that may write its claim; null if there is none. */
     private @Nullable Waiter nextHolder(View known) {
-        // A claim that holds the lock already has lost a response. Writing it again gives it a new lease and a new token.
+        // A claim that holds the lock already has lost a response. Writing it again gives it a new lease and a new
+        // token.
         Waiter holding = known.claim.map(claim -> waiters.get(claim.getId())).orElse(null);
         if (holding != null && isHeldBy(known, holding)) {
             return holding;
@@ -422,12 +424,16 @@ public final class LockWaiters {
     private View viewOf(TransactionResponse response) {
         TransactionResult holder = response.getResults(response.getResultsCount() - 2);
         TransactionResult queue = response.getResults(response.getResultsCount() - 1);
-        Optional<Claim> claim = holder.getExisted() ? Optional.of(LockKeys.claimIn(holder.getValue())) : Optional.empty();
+        Optional<Claim> claim =
+                holder.getExisted() ? Optional.of(LockKeys.claimIn(holder.getValue())) : Optional.empty();
         View before = view;
         // The lease counts from this response, which is later than the time at which the holder has sent its write.
-        long freeAtNanos = before != null && before.holder.getVersion() == holder.getVersion() && before.claim.equals(claim)
-                ? before.freeAtNanos
-                : environment.nanos() + MILLISECONDS.toNanos(claim.map(Claim::getLeaseMillis).orElse(0L));
+        long freeAtNanos =
+                before != null && before.holder.getVersion() == holder.getVersion() && before.claim.equals(claim)
+                        ? before.freeAtNanos
+                        : environment.nanos()
+                                + MILLISECONDS.toNanos(
+                                        claim.map(Claim::getLeaseMillis).orElse(0L));
         return new View(
                 response.getHeader(),
                 holder,

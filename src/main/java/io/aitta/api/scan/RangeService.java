@@ -1,6 +1,5 @@
 package io.aitta.api.scan;
 
-import io.aitta.api.keys.IdempotencyKey;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -8,6 +7,7 @@ import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.keys.RequestValidator;
@@ -151,7 +151,8 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         }
     }
 
-    private CompletionStage<ResponseHeader> remove(KeySpan span, TableRoutes table, Message request, RequestHeader header, Call call) {
+    private CompletionStage<ResponseHeader> remove(
+            KeySpan span, TableRoutes table, Message request, RequestHeader header, Call call) {
         var acknowledgement = checks.acknowledgement(header);
         // All partitions get the same write session stamp. If a partition splits before a retry, the new partition then
         // recognizes the retry as a duplicate of what its parent has already applied.

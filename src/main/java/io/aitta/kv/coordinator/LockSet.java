@@ -124,7 +124,9 @@ final class LockSet {
     /** Needs the lock that covers a row. */
     boolean needLockOf(byte[] rowKey) {
         // The row of a request id is covered by the lock of the request's first key, which the operation has declared.
-        return isAllLocked || RowLayout.typeOf(rowKey) == RowLayout.REQUEST && grant != null || ownerOf(rowKey).map(this::needKey).orElseGet(this::needAll);
+        return isAllLocked
+                || RowLayout.typeOf(rowKey) == RowLayout.REQUEST && grant != null
+                || ownerOf(rowKey).map(this::needKey).orElseGet(this::needAll);
     }
 
     /** Needs the lock that covers the rows from {@code from} (inclusive) to {@code to} (exclusive). */

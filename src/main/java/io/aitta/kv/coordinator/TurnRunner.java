@@ -287,7 +287,10 @@ final class TurnRunner {
             entry.rollBack();
             return entry.answer(rejection);
         }
-        var keys = entry.ownChanges().stream().filter(change -> !change.hasRequest()).map(Change::getKey).toList();
+        var keys = entry.ownChanges().stream()
+                .filter(change -> !change.hasRequest())
+                .map(Change::getKey)
+                .toList();
         if (!entry.keep(outcome, session == null ? 0 : session.getSerializedSize() + outcome.length)) {
             return Delayed.ENTRY_FULL;
         }

@@ -60,8 +60,8 @@ public final class RequestRows {
         }
         for (Change change : effects.getChangesList()) {
             if (change.hasRequest()) {
-                windows = including(
-                        windows, windowIn(change.getRequest().getKey().toByteArray()));
+                windows =
+                        including(windows, windowIn(change.getRequest().getKey().toByteArray()));
             } else if (change.getForgetsRequestsBefore() > windows.getNewest()) {
                 windows = RequestWindows.getDefaultInstance();
             } else if (change.getForgetsRequestsBefore() > windows.getOldest()) {

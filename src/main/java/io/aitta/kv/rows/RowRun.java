@@ -2,7 +2,6 @@ package io.aitta.kv.rows;
 
 import static com.google.common.base.Preconditions.checkArgument;
 
-import io.aitta.proto.record.v1.StoredRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -15,6 +14,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.LoadedRun;
 import io.aitta.proto.record.v1.StoredField;
+import io.aitta.proto.record.v1.StoredRequest;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 import java.nio.ByteBuffer;

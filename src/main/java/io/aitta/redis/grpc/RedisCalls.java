@@ -2,7 +2,6 @@ package io.aitta.redis.grpc;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.api.keys.IdempotencyKey;
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
@@ -12,6 +11,7 @@ import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.keys.RequestValidator;

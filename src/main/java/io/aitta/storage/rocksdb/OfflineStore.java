@@ -2,7 +2,6 @@ package io.aitta.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.proto.record.v1.StoredRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
@@ -16,6 +15,7 @@ import io.aitta.platform.config.RocksDbLibrary;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredIndex;
+import io.aitta.proto.record.v1.StoredRequest;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.StoredValue;
 import java.nio.ByteBuffer;

@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.rows.RequestRows;
 import com.google.common.collect.Iterables;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
@@ -9,6 +8,7 @@ import io.aitta.kv.CommandTable;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.DecodedEntry;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;

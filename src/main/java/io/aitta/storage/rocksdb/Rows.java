@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.rows.RequestRows;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.SnapshotRow;

@@ -176,14 +176,18 @@ class IdempotencyKeyTest {
             keys.forEach(key -> retried(() -> kv(ANN).increment(increment(table, "id", key, 1))));
             retried(() -> kv(ANN).transaction(incrementAll(table, "across", keys)));
             retried(() -> kv(ANN).execute(command(table, "push", "RPUSH", "list", "item")));
-            retried(() -> kv(ANN).execute(
-                    command(table, "script", "EVAL", "return redis.call('incr', 'undeclared')", "0")));
+            retried(() ->
+                    kv(ANN).execute(command(table, "script", "EVAL", "return redis.call('incr', 'undeclared')", "0")));
         };
         writeAll.run();
         table.set("kept", "v").await();
 
-        aitta.client().admin().splitTable(
-                SplitTableRequest.newBuilder().setName(table.name()).setPartitions(4).build());
+        aitta.client()
+                .admin()
+                .splitTable(SplitTableRequest.newBuilder()
+                        .setName(table.name())
+                        .setPartitions(4)
+                        .build());
         Await.until("the table has split", () -> describe(table).getPartitions() == 4);
         writeAll.run();
         retried(() -> kv(ANN).transaction(incrementAll(table, "by the coordinator", keys)));
@@ -215,8 +219,8 @@ class IdempotencyKeyTest {
     }
 
     private static int http(AittaTable table, String method, String path, String id, String body) throws Exception {
-        var uri = URI.create("http://127.0.0.1:" + aitta.httpAddress().getPort() + "/aitta/v1/tables/" + table.name()
-                + "/" + path);
+        var uri = URI.create(
+                "http://127.0.0.1:" + aitta.httpAddress().getPort() + "/aitta/v1/tables/" + table.name() + "/" + path);
         var request = HttpRequest.newBuilder(uri)
                 .version(HttpClient.Version.HTTP_1_1)
                 .header("Authorization", "Bearer " + ANN)
@@ -248,7 +252,8 @@ class IdempotencyKeyTest {
                 .setDescription("merge")
                 .setSource(TableLoader.MERGE_SOURCE)
                 .build();
-        var loader = TableLoader.begin(LoadTarget.of(aitta.client()), request, new TableLoader.Listener() {}, () -> false);
+        var loader =
+                TableLoader.begin(LoadTarget.of(aitta.client()), request, new TableLoader.Listener() {}, () -> false);
         loader.merge();
         loader.finish(List.of());
     }

@@ -6,11 +6,8 @@ import static io.aitta.api.Requests.get;
 import static io.aitta.api.Requests.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.List;
-import java.util.EnumSet;
-import io.aitta.api.ApiException;
-import io.aitta.proto.v1.MultiDeleteRequest;
 import com.google.protobuf.ByteString;
+import io.aitta.api.ApiException;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
@@ -25,6 +22,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.MultiDeleteRequest;
 import io.aitta.proto.v1.PartitionRoute;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RequestHeader;
@@ -32,6 +30,8 @@ import io.aitta.proto.v1.Session;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.Topology;
 import io.grpc.Status.Code;
+import java.util.EnumSet;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -238,12 +238,20 @@ class KvServiceTest {
         open.partitions.onWrite = (partition, operation) ->
                 CompletableFuture.completedFuture(new WriteReply.Unknown("the primary went away"));
         var withId = RequestHeader.newBuilder().setRequestId("id");
+        rejected(() -> kv.set(set("k", "v").setHeader(withId).build()))
+                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED");
+        open.topology.publish(FakeTopology.of(4, "default", 16).toBuilder()
+                .setClusterVersion(6)
+                .build());
 
         rejected(() -> kv.set(set("k", "v").setHeader(withId).build()))
                 .with(Code.UNAVAILABLE, "OUTCOME_UNKNOWN")
                 .toBeRetried();
-        var batch = MultiDeleteRequest.newBuilder().setHeader(withId).setTable(set("k", "v").getTable());
-        rejected(() -> kv.multiDelete(batch.addKeys(ByteString.copyFromUtf8("k")).build()))
+        var batch = MultiDeleteRequest.newBuilder()
+                .setHeader(withId)
+                .setTable(set("k", "v").getTable());
+        rejected(() -> kv.multiDelete(
+                        batch.addKeys(ByteString.copyFromUtf8("k")).build()))
                 .with(Code.UNAVAILABLE, "OUTCOME_UNKNOWN")
                 .saying("1 of 1 keys may not be written");
     }
@@ -253,7 +261,8 @@ class KvServiceTest {
     void exactlyTheErrorsThatARetryMayHelpHaveTheTwoCodesOfTheServiceConfig() {
         for (ErrorReason reason : EnumSet.complementOf(EnumSet.of(ErrorReason.UNRECOGNIZED))) {
             var error = ApiException.of(reason, "because");
-            boolean isRetried = List.of("UNAVAILABLE", "RESOURCE_EXHAUSTED").contains(error.code().name());
+            boolean isRetried = List.of("UNAVAILABLE", "RESOURCE_EXHAUSTED")
+                    .contains(error.code().name());
             if (reason.getNumber() < 88 || reason.getNumber() > 93) {
                 assertThat(isRetried).as(reason.name()).isEqualTo(error.retryMillis() > 0);
             }

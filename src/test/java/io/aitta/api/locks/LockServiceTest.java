@@ -89,7 +89,8 @@ class LockServiceTest {
         try (var cancelled = Context.current().withCancellation()) {
             cancelled.call(() -> waiting(claim("cancelled")));
         }
-        Await.until("the queue is gone", () -> table.count(KeyRange.all()).await().keys() == 1);
+        Await.until(
+                "the queue is gone", () -> table.count(KeyRange.all()).await().keys() == 1);
         var last = waiting(claim("last"));
         release(claim("first"));
 
@@ -132,12 +133,14 @@ class LockServiceTest {
         long beginNanos = System.nanoTime();
         AcquireResponse grant = last(acquire(crashed));
         var ifHeld = TransactionRequest.newBuilder().setTable(table.name()).addCompares(grant.getIfHeld());
-        assertThat(KvGrpc.newBlockingStub(channel).transaction(ifHeld.build()).getSucceeded()).isTrue();
+        assertThat(KvGrpc.newBlockingStub(channel).transaction(ifHeld.build()).getSucceeded())
+                .isTrue();
 
         assertThat(granted(acquire(claim("next"))).orElseThrow()).isGreaterThan(grant.getToken());
         assertThat(System.nanoTime() - beginNanos).isGreaterThan(TimeUnit.SECONDS.toNanos(1));
         assertThat(renew(crashed).getHeld()).isFalse();
-        assertThat(KvGrpc.newBlockingStub(channel).transaction(ifHeld.build()).getSucceeded()).isFalse();
+        assertThat(KvGrpc.newBlockingStub(channel).transaction(ifHeld.build()).getSucceeded())
+                .isFalse();
         release(crashed);
         assertThat(renew(claim("next")).getHeld()).isTrue();
     }
@@ -170,7 +173,8 @@ class LockServiceTest {
 
     @Test
     void aClientOfTheLastReleaseAndTheServiceExcludeEachOther() {
-        table.set(key, "lock 0f8fad5b-d9cb-469f-a165-70867728950e 3600000ms old").await();
+        table.set(key, "lock 0f8fad5b-d9cb-469f-a165-70867728950e 3600000ms old")
+                .await();
         var call = waiting(claim("new"));
         table.delete(key).await();
 
@@ -180,13 +184,15 @@ class LockServiceTest {
 
     @Test
     void anObserverSeesEachHolder() {
-        var holders = locking().observe(ObserveRequest.newBuilder()
-                .setTable(table.name())
-                .setKey(copyFromUtf8(key))
-                .build());
+        var holders = locking()
+                .observe(ObserveRequest.newBuilder()
+                        .setTable(table.name())
+                        .setKey(copyFromUtf8(key))
+                        .build());
         assertThat(holders.next().hasClaim()).isFalse();
         granted(acquire(claim("leader"))).orElseThrow();
-        assertThat(nextOtherThan(ObserveResponse.getDefaultInstance(), holders).getClaim()).isEqualTo(claim("leader"));
+        assertThat(nextOtherThan(ObserveResponse.getDefaultInstance(), holders).getClaim())
+                .isEqualTo(claim("leader"));
 
         release(claim("leader"));
         var leader = ObserveResponse.newBuilder().setClaim(claim("leader")).build();
@@ -200,7 +206,8 @@ class LockServiceTest {
         assertThatThrownBy(() -> granted(acquire(claim("a")))).hasMessageContaining("not a lock");
         assertThat(table.get(key).await().orElseThrow().utf8()).isEqualTo("data");
         assertThatThrownBy(() -> granted(acquire(claim("two words")))).hasMessageContaining("INVALID_ARGUMENT");
-        assertThatThrownBy(() -> renew(claim("a").toBuilder().setLeaseMillis(999).build()))
+        assertThatThrownBy(
+                        () -> renew(claim("a").toBuilder().setLeaseMillis(999).build()))
                 .hasMessageContaining("between one second and one day");
     }
 
@@ -210,16 +217,25 @@ class LockServiceTest {
     }
 
     private void awaitNoKeys() {
-        Await.until("the table is empty", () -> table.count(KeyRange.all()).await().keys() == 0);
+        Await.until(
+                "the table is empty", () -> table.count(KeyRange.all()).await().keys() == 0);
     }
 
     private long logIndex() {
         var get = GetRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key));
-        return KvGrpc.newBlockingStub(channel).get(get.build()).getHeader().getPositions(0).getIndex();
+        return KvGrpc.newBlockingStub(channel)
+                .get(get.build())
+                .getHeader()
+                .getPositions(0)
+                .getIndex();
     }
 
     private static Claim claim(String id) {
-        return Claim.newBuilder().setId(id).setLeaseMillis(HOUR).setHolder("I am " + id).build();
+        return Claim.newBuilder()
+                .setId(id)
+                .setLeaseMillis(HOUR)
+                .setHolder("I am " + id)
+                .build();
     }
 
     private LockingGrpc.LockingBlockingStub locking() {
@@ -227,7 +243,10 @@ class LockServiceTest {
     }
 
     private AcquireRequest.Builder request(Claim claim) {
-        return AcquireRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key)).setClaim(claim);
+        return AcquireRequest.newBuilder()
+                .setTable(table.name())
+                .setKey(copyFromUtf8(key))
+                .setClaim(claim);
     }
 
     private Iterator<AcquireResponse> acquire(Claim claim) {
@@ -260,10 +279,20 @@ class LockServiceTest {
     }
 
     private RenewResponse renew(Claim claim) {
-        return locking().renew(RenewRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key)).setClaim(claim).build());
+        return locking()
+                .renew(RenewRequest.newBuilder()
+                        .setTable(table.name())
+                        .setKey(copyFromUtf8(key))
+                        .setClaim(claim)
+                        .build());
     }
 
     private void release(Claim claim) {
-        locking().release(ReleaseRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key)).setClaim(claim).build());
+        locking()
+                .release(ReleaseRequest.newBuilder()
+                        .setTable(table.name())
+                        .setKey(copyFromUtf8(key))
+                        .setClaim(claim)
+                        .build());
     }
 }

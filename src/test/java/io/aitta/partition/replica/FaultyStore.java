@@ -31,7 +31,11 @@ final class FaultyStore {
             case CHILD_FORGETS_REQUEST_IDS ->
                 replace(Store.class, real, "replica", arguments -> withoutRequests(real, (PartitionId) arguments[0]));
             case COORDINATOR_IGNORES_REQUEST_IDS ->
-                replace(Store.class, real, "replica", arguments -> hidingRequestsFromCoordinator(real.replica((PartitionId) arguments[0])));
+                replace(
+                        Store.class,
+                        real,
+                        "replica",
+                        arguments -> hidingRequestsFromCoordinator(real.replica((PartitionId) arguments[0])));
             case READS_IGNORE_LOCKS ->
                 replace(
                         Store.class,
@@ -92,7 +96,9 @@ final class FaultyStore {
 
     private static ReplicaStore withoutRequests(Store store, PartitionId id) {
         var real = store.replica(id);
-        return id.partition() == 0 ? real : replace(ReplicaStore.class, real, "rows", none -> hideRequests(real.rows()));
+        return id.partition() == 0
+                ? real
+                : replace(ReplicaStore.class, real, "rows", none -> hideRequests(real.rows()));
     }
 
     private static RowReader hideRequests(RowReader rows) {
@@ -104,12 +110,17 @@ final class FaultyStore {
 
     @SuppressWarnings("unchecked")
     private static ReplicaStore hidingRequestsFromCoordinator(ReplicaStore real) {
-        return replace(ReplicaStore.class, real, "get", arguments -> real.get(
-                ((List<GetOperation>) arguments[0]).stream().map(FaultyStore::withOtherRequests).toList(),
-                DataCommands.TABLE,
-                (long) arguments[2],
-                (LockedKeys) arguments[3],
-                (Runnable) arguments[4]));
+        return replace(
+                ReplicaStore.class,
+                real,
+                "get",
+                arguments -> real.get(
+                        ((List<GetOperation>) arguments[0])
+                                .stream().map(FaultyStore::withOtherRequests).toList(),
+                        DataCommands.TABLE,
+                        (long) arguments[2],
+                        (LockedKeys) arguments[3],
+                        (Runnable) arguments[4]));
     }
 
     private static GetOperation withOtherRequests(GetOperation get) {

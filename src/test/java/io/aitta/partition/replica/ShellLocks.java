@@ -60,7 +60,9 @@ final class ShellLocks {
      * call after it succeeds only if that claim is removed.
      */
     void expectSuccess() {
-        world.trace("the lock was held %s times", clients.stream().map(client -> client.holds).toList());
+        world.trace(
+                "the lock was held %s times",
+                clients.stream().map(client -> client.holds).toList());
         mustSucceed = true;
         clients.forEach(client -> client.holds = 0);
         var process = world.pick(List.copyOf(world.nodes())).process().orElseThrow();
@@ -91,7 +93,10 @@ final class ShellLocks {
     }
 
     private Claim newClaim(long leaseMillis) {
-        return Claim.newBuilder().setId("c" + ++names).setLeaseMillis(leaseMillis).build();
+        return Claim.newBuilder()
+                .setId("c" + ++names)
+                .setLeaseMillis(leaseMillis)
+                .build();
     }
 
     private boolean fails(double probability) {
@@ -99,19 +104,24 @@ final class ShellLocks {
     }
 
     /** Runs a transaction at a node. If the node's process ends, nothing is called. */
-    private void run(ShellProcess process, TransactionRequest request, Consumer<TransactionResponse> then, Runnable onFailure) {
+    private void run(
+            ShellProcess process, TransactionRequest request, Consumer<TransactionResponse> then, Runnable onFailure) {
         lastTransactionNanos = world.now();
         var type = GrpcWrite.of(request);
         var used = type.keys(request);
         byte[] operation = Operations.encode(type.operation(request).setTable(Commands.TABLE), null);
-        var write = Write.toKeys(world.node(process.id).ownerOf(used.get(0).toStringUtf8()), KeySlots.of(used), operation);
-        process.write(write, 1_000 * MILLI, reply -> process.virtual.execute(() -> {
-            if (reply instanceof WriteReply.Done done && done.decode().hasTransaction()) {
-                then.accept(done.decode().getTransaction());
-            } else {
-                onFailure.run();
-            }
-        }));
+        var write =
+                Write.toKeys(world.node(process.id).ownerOf(used.get(0).toStringUtf8()), KeySlots.of(used), operation);
+        process.write(
+                write,
+                1_000 * MILLI,
+                reply -> process.virtual.execute(() -> {
+                    if (reply instanceof WriteReply.Done done && done.decode().hasTransaction()) {
+                        then.accept(done.decode().getTransaction());
+                    } else {
+                        onFailure.run();
+                    }
+                }));
     }
 
     private final class Client {
@@ -295,7 +305,8 @@ final class ShellLocks {
         }
 
         @Override
-        public void run(TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
+        public void run(
+                TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
             ShellLocks.this.run(
                     process,
                     withBug(request),
@@ -305,7 +316,8 @@ final class ShellLocks {
 
         private TransactionRequest withBug(TransactionRequest request) {
             TransactionOperation first = request.getThenOperations(0);
-            boolean givesUpGrant = first.hasDelete() && !first.getDelete().getKey().toStringUtf8().endsWith("queue");
+            boolean givesUpGrant = first.hasDelete()
+                    && !first.getDelete().getKey().toStringUtf8().endsWith("queue");
             if (givesUpGrant && world.planted == ShellBug.CANCELLED_CALL_KEEPS_LOCK) {
                 return request.toBuilder().removeThenOperations(0).build();
             }
@@ -317,7 +329,8 @@ final class ShellLocks {
 
         @Override
         public Runnable awaitChange(ResponseHeader since, long delayNanos, Runnable then) {
-            world.time.after(Math.min(delayNanos, world.random.nextLong(80 * MILLI)), () -> process.virtual.execute(then));
+            world.time.after(
+                    Math.min(delayNanos, world.random.nextLong(80 * MILLI)), () -> process.virtual.execute(then));
             return () -> {};
         }
     }

@@ -33,9 +33,11 @@ final class ShellRetries {
         Request(List<String> keys) {
             this.keys = keys;
             var hash = Hashing.murmur3_128().hashUnencodedChars(name + requests.size());
-            var commands = keys.stream().map(key -> Commands.command("incr", key)).toList();
+            var commands =
+                    keys.stream().map(key -> Commands.command("incr", key)).toList();
             var id = RequestId.newBuilder().setHash(ByteString.copyFrom(hash.asBytes()));
-            operation = Operations.encode(Operation.newBuilder().setRedis(Commands.multi(commands)).setRequestId(id), null);
+            operation = Operations.encode(
+                    Operation.newBuilder().setRedis(Commands.multi(commands)).setRequestId(id), null);
         }
     }
 
@@ -59,8 +61,8 @@ final class ShellRetries {
             if (requests.isEmpty() || requests.get(requests.size() - 1).reply != null) {
                 int first = world.random.nextInt(COUNTERS);
                 int second = (first + 1 + world.random.nextInt(COUNTERS - 1)) % COUNTERS;
-                requests.add(new Request(
-                        world.chance(0.5) ? List.of(name + first) : List.of(name + first, name + second)));
+                requests.add(
+                        new Request(world.chance(0.5) ? List.of(name + first) : List.of(name + first, name + second)));
             }
             send(requests.get(requests.size() - 1));
             if (world.chance(0.3)) {
@@ -73,7 +75,8 @@ final class ShellRetries {
     private void send(Request request) {
         var node = world.pick(List.copyOf(world.nodes()));
         if (node.isUp()) {
-            var slots = KeySlots.of(request.keys.stream().map(ByteString::copyFromUtf8).toList());
+            var slots = KeySlots.of(
+                    request.keys.stream().map(ByteString::copyFromUtf8).toList());
             var write = Write.toKeys(node.ownerOf(request.keys.get(0)), slots, request.operation);
             node.process().orElseThrow().write(write, 1_000 * MILLI, reply -> onReply(request, reply));
         }

@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.util.function.Consumer;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.aitta.Seeds;
@@ -17,6 +16,7 @@ import io.aitta.topology.TopologyCommand;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -113,7 +113,8 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS, CLAIM_IS_UNCONDITIONAL -> 2;
+            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS, CLAIM_IS_UNCONDITIONAL ->
+                2;
             case KEEPS_PENDING_EFFECTS -> 3;
             case RESPONDS_BEFORE_COMMIT -> 4;
             case RESPONSES_LOST -> 5;

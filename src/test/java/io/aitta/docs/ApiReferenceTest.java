@@ -10,6 +10,7 @@ import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.LoadProto;
+import io.aitta.proto.v1.LockProto;
 import io.aitta.proto.v1.RedisProto;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class ApiReferenceTest {
     private static final Path REFERENCE = Path.of("docs", "reference");
     private static final Map<String, List<FileDescriptor>> PAGES = Map.of(
-            "grpc.md", List.of(KvProto.getDescriptor(), RedisProto.getDescriptor()),
+            "grpc.md", List.of(KvProto.getDescriptor(), LockProto.getDescriptor(), RedisProto.getDescriptor()),
             "grpc-admin.md", List.of(AdminProto.getDescriptor(), HttpProto.getDescriptor()),
             "grpc-backup.md", List.of(BackupProto.getDescriptor(), LoadProto.getDescriptor()),
             "grpc-errors.md", List.of(ErrorsProto.getDescriptor()));
@@ -54,7 +55,7 @@ class ApiReferenceTest {
                 .map(file -> Path.of(file.getName()).getFileName().toString());
         // The options of methods appear with each method.
         assertThat(Path.of("src/main/proto/aitta/v1").toFile().list())
-                .filteredOn(file -> !file.equals("options.proto"))
+                .filteredOn(file -> file.endsWith(".proto") && !file.equals("options.proto"))
                 .containsExactlyInAnyOrderElementsOf(documented.toList());
     }
 }

@@ -19,8 +19,8 @@ export interface WatchEvent {
   expiresAt?: Date;
   /** For 'range_deleted'. The range begins at `key`. */
   range?: { to: Buffer; firstSlot: number; lastSlot: number };
-  /** For 'fields_changed'. A removed element has no value. */
-  collection?: { type: string; command: string; fields: { name: Buffer; value?: Buffer }[] };
+  /** For 'fields_changed'. A removed element has no value. With `hasMoreFields`, a change above 3 MiB continues in the next event. */
+  collection?: { type: string; command: string; fields: { name: Buffer; value?: Buffer }[]; hasMoreFields: boolean };
   /** For 'patched'. */
   patch?: { length: number; parts: { offset: number; data: Buffer }[] };
 }
@@ -129,11 +129,11 @@ export class Duplicates {
 
 function watchEvent(event: Message): WatchEvent {
   const kind = enumName(event.kind, 'KIND_') as WatchEvent['kind'];
-  const { key, value, to, firstSlot, lastSlot, command } = event;
+  const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields } = event;
   const result: WatchEvent = { kind, key, value, version: BigInt(event.version), timestamp: new Date(Number(event.timestampMillis)) };
   if (event.expiresAtMillis) result.expiresAt = new Date(Number(event.expiresAtMillis));
   if (kind === 'range_deleted') result.range = { to, firstSlot, lastSlot };
-  if (kind === 'fields_changed') result.collection = { type: enumName(event.type, 'VALUE_TYPE_'), command, fields: event.fields };
+  if (kind === 'fields_changed') result.collection = { type: enumName(event.type, 'VALUE_TYPE_'), command, fields, hasMoreFields };
   if (kind === 'patched') {
     result.patch = { length: Number(event.length), parts: event.patches.map(({ offset, data }: Message) => ({ offset: Number(offset), data })) };
   }

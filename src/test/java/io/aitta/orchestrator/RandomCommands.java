@@ -73,7 +73,8 @@ final class RandomCommands {
                         ? new TopologyCommand.AbortMove(move())
                         : new TopologyCommand.EndMoves(some(this::end), random.nextInt(1_000));
             case 5 ->
-                switch (random.nextInt(4)) {
+                switch (random.nextInt(5)) {
+                    case 3 -> new TopologyCommand.ReportReturned();
                     case 2 ->
                         new TopologyCommand.BeginSplits(
                                 expected(),

@@ -112,7 +112,7 @@ class BadInputTest {
                 wrong("--endpoints nonsense get a", "'nonsense' is not an endpoint; expected HOST:PORT"),
                 wrong("--endpoints a:1, get a", "'' is not an endpoint"),
                 wrong("--endpoints 'a b:1' get a", "'a b:1' is not an endpoint"),
-                wrong("--endpoints a_b:1 get a", "'a_b:1' is not an endpoint"),
+                wrong("--endpoints a/b:1 get a", "'a/b:1' is not an endpoint"),
                 wrong("--endpoints ::1:7400 get a", "'::1:7400' is not an endpoint"),
                 wrong("restore d --until +1000000000-12-31T23:59:59Z", "--until is a time in UTC"),
                 wrong("bench --duration 99999999999d", "--duration and --warm-up are at most 30d together"),

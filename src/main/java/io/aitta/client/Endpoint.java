@@ -23,7 +23,9 @@ public record Endpoint(String host, int port) {
     private static boolean isHost(String host) {
         try {
             // URI rejects the underscores that Docker Compose puts into names.
-            return new URI(null, null, host.replace('_', 'x'), 1, null, null, null).getHost() != null;
+            var uri = new URI(null, null, host.replace('_', 'x'), 1, null, null, null);
+            // After a '/' or '?', the port would belong to the path or the query.
+            return uri.getHost() != null && uri.getPort() == 1;
         } catch (URISyntaxException notAHost) {
             return false;
         }

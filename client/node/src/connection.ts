@@ -45,6 +45,9 @@ const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   'grpc.retry_buffer_size': 2 ** 31 - 1,
 };
 
+/** Calls beyond a connection's limit wait without an error. The limit is 1,024 for a node, and often 100 for a proxy. */
+const STREAMS_PER_CHANNEL = 90;
+
 const NOT_REJECTED = ['UNAVAILABLE', 'RESOURCE_EXHAUSTED', 'DEADLINE_EXCEEDED', 'CANCELLED', 'UNKNOWN', 'INTERNAL'];
 const REJECTIONS: Record<string, typeof RejectedError> = {
   NOT_FOUND: NotFoundError,
@@ -61,6 +64,9 @@ export class Connection {
   readonly #kv: grpc.Client;
   /** Locks have their own round robin, so that a renewal that has timed out is repeated on another node. */
   readonly #locking: grpc.Client;
+  /** Streams have connections of their own, so that they never keep a renewal or another call waiting. */
+  readonly #streamChannels: { client: grpc.Client; streams: number }[] = [];
+  readonly #openStreamChannel: () => grpc.Client;
   readonly #closed = new AbortController();
 
   static async open(endpoints: string | string[], options: ConnectOptions): Promise<Connection> {
@@ -82,6 +88,7 @@ export class Connection {
     };
     this.#kv = new grpc.Client(target, credentials, options);
     this.#locking = new grpc.Client(target, credentials, options);
+    this.#openStreamChannel = () => new grpc.Client(target, credentials, { ...options, 'grpc.use_local_subchannel_pool': 1 });
     this.timeoutMs = timeoutMs;
     this.#token = token;
     setMaxListeners(0, this.#closed.signal);
@@ -91,10 +98,12 @@ export class Connection {
     this.#closed.abort(new ClosedError('the client is closed', 'CLIENT_CLOSED'));
     this.#kv.close();
     this.#locking.close();
+    this.#streamChannels.forEach(({ client }) => client.close());
   }
 
   async call(method: string, request: Message, signal?: AbortSignal, timeoutMs = this.timeoutMs): Promise<Message> {
-    const { client, path, requestSerialize, responseDeserialize, metadata } = this.#prepare(method, signal);
+    const { path, requestSerialize, responseDeserialize, metadata } = this.#prepare(method, signal);
+    const client = method in KV ? this.#kv : this.#locking;
     let stopListening = () => {};
     try {
       return await new Promise((resolve, reject) => {
@@ -120,8 +129,10 @@ export class Connection {
   async *stream(method: string, request: () => Message, signal: AbortSignal | undefined, endless: boolean): AsyncGenerator<Message, void> {
     let pauseAfter = this.backoff(signal);
     for (;;) {
-      const { client, path, requestSerialize, responseDeserialize, metadata } = this.#prepare(method, signal);
-      const call = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request(), metadata);
+      const { path, requestSerialize, responseDeserialize, metadata } = this.#prepare(method, signal);
+      const channel = this.#channelForStream();
+      const call = channel.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request(), metadata);
+      channel.streams++;
       // Cancelling emits an error when the loop below no longer listens, and that would end the process.
       call.on('error', () => {});
       const stopListening = this.#onAbort(signal, () => call.cancel());
@@ -137,6 +148,7 @@ export class Connection {
       } finally {
         stopListening();
         call.cancel();
+        channel.streams--;
       }
       await pauseAfter(error);
     }
@@ -155,12 +167,18 @@ export class Connection {
     };
   }
 
+  #channelForStream() {
+    let channel = this.#streamChannels.find(({ streams }) => streams < STREAMS_PER_CHANNEL);
+    if (!channel) this.#streamChannels.push((channel = { client: this.#openStreamChannel(), streams: 0 }));
+    return channel;
+  }
+
   #prepare(method: string, signal?: AbortSignal) {
     this.#throwIfAborted(signal);
     const metadata = new grpc.Metadata();
     const token = typeof this.#token === 'function' ? this.#token() : this.#token;
     if (token) metadata.set('authorization', `Bearer ${token.trim()}`);
-    return { ...(KV[method] ?? LOCKING[method]), client: method in KV ? this.#kv : this.#locking, metadata };
+    return { ...(KV[method] ?? LOCKING[method]), metadata };
   }
 
   #throwIfAborted(signal?: AbortSignal) {

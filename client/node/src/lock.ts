@@ -9,7 +9,7 @@ import type { CallOptions, Compare, Data } from './types.js';
 export interface LockOptions extends CallOptions {
   /** For how long a crashed holder blocks the others. By default 10,000. The client renews the lease in the background. */
   leaseMs?: number;
-  /** The time after which LockTimeoutError is thrown. Absent: wait for as long as it takes. */
+  /** The time after which LockTimeoutError is thrown. Absent: wait for as long as it takes. While no node responds, `timeoutMs` applies instead. */
   waitMs?: number;
   /** What `Election.leader` reports. */
   holder?: string;
@@ -38,8 +38,8 @@ export class Lease {
         isAcquired = await lease.#acquire(deadline, signal);
         if (isAcquired) return lease;
       } finally {
-        // After a failure or a cancellation too, because the grant may have been on its way.
-        if (!isAcquired) await lease.#sendRelease();
+        // The grant may have been on its way. A caller that has cancelled waits for this release only briefly.
+        if (!isAcquired) await Promise.race([lease.#sendRelease(), sleep(1000, undefined, { ref: false })]);
       }
     }
   }

@@ -5,7 +5,12 @@ import type { Condition, Data, Operation, RedisReply, Value } from './types.js';
 /** The .proto files are loaded at run time, so messages have no static types. */
 export type Message = any;
 
-export const bytes = (data: Data = ''): Uint8Array => (typeof data === 'string' ? Buffer.from(data) : data);
+/** Throws for any other type, which the encoder would silently send as an empty or a wrong value. */
+export function bytes(data: Data): Uint8Array {
+  if (data instanceof Uint8Array) return data;
+  if (typeof data === 'string') return Buffer.from(data);
+  throw new TypeError(`a key or value must be a string or a Uint8Array, not ${Object.prototype.toString.call(data).slice(8, -1)}`);
+}
 
 /** Rounds up, because a time to live of 0 means that the key never expires. */
 export function millis(ms: number | undefined): number | undefined {

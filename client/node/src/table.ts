@@ -87,7 +87,9 @@ export class Table {
   /** Returns the new versions. The batch is not atomic, and throws BatchError if some keys fail. */
   async multiSet(entries: Iterable<readonly [Data, Data]>, options: WriteOptions & TtlOption = {}): Promise<bigint[]> {
     const timeToLiveMillis = millis(options.ttlMs);
-    const request = { entries: Array.from(entries, ([key, value]) => ({ key: bytes(key), value: bytes(value), timeToLiveMillis })) };
+    const pairs = Symbol.iterator in entries ? [...entries] : undefined;
+    if (!pairs?.every(Array.isArray)) throw new TypeError('give a Map, or an array of [key, value] pairs');
+    const request = { entries: pairs.map(([key, value]) => ({ key: bytes(key), value: bytes(value), timeToLiveMillis })) };
     return batchResults((await this.#write('MultiSet', request, options)).writes, (write) => BigInt(write.version));
   }
 
@@ -110,7 +112,7 @@ export class Table {
 
   /** Runs a Redis command. An error reply throws RedisError. */
   async execute(command: (Data | number | bigint)[], options: WriteOptions = {}): Promise<RedisReply> {
-    const words = command.map((word) => bytes(word instanceof Uint8Array ? word : String(word)));
+    const words = command.map((word) => bytes(typeof word === 'number' || typeof word === 'bigint' ? String(word) : word));
     const reply = redisReply((await this.#write('Execute', { arguments: words, ...this.#reading }, options)).reply);
     if (reply instanceof RedisError) throw reply;
     return reply;
@@ -118,7 +120,7 @@ export class Table {
 
   /** A key that exists throughout the scan is returned once, also if a node is lost. */
   async *scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
-    const { prefix, tag, start, end, ordered, keysOnly } = options;
+    const { prefix = '', tag = '', start = '', end = '', ordered, keysOnly } = options;
     const range = { prefix: bytes(prefix), tag: bytes(tag), start: bytes(start), end: bytes(end) };
     let { limit } = options;
     let cursor;

@@ -51,7 +51,7 @@ export class Watch {
 
   private constructor(connection: Connection, table: string, { key, prefix, token, signal }: WatchOptions) {
     this.#token = token ?? Buffer.alloc(0);
-    const what = key === undefined ? { prefix: bytes(prefix) } : { key: bytes(key) };
+    const what = key === undefined ? { prefix: bytes(prefix ?? '') } : { key: bytes(key) };
     const resume = () => {
       this.#duplicates.beginStream();
       return { table, ...what, token: this.#token };

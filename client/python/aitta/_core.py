@@ -5,7 +5,7 @@ import random
 import socket
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from importlib import resources
 from typing import Any
 
@@ -17,7 +17,7 @@ from . import errors
 from .v1 import kv_pb2, lock_pb2
 from .v1.redis_pb2 import RedisReply
 
-Data = str | bytes
+Data = str | bytes | bytearray | memoryview
 
 KV = kv_pb2.DESCRIPTOR.services_by_name["Kv"]
 LOCKING = lock_pb2.DESCRIPTOR.services_by_name["Locking"]
@@ -37,6 +37,9 @@ CHANNEL_OPTIONS: list[tuple[str, str | int]] = [
     ("grpc.per_rpc_retry_buffer_size", 2**31 - 1),
 ]
 
+# Calls beyond a connection's limit wait without an error. The limit is 1,024 for a node, and often 100 for a proxy.
+STREAMS_PER_CHANNEL = 90
+
 _NOT_REJECTED = {"UNAVAILABLE", "RESOURCE_EXHAUSTED", "DEADLINE_EXCEEDED", "CANCELLED", "UNKNOWN", "INTERNAL"}
 _REJECTIONS: dict[str, type[errors.RejectedError]] = {
     "NOT_FOUND": errors.NotFoundError,
@@ -46,7 +49,15 @@ _REJECTIONS: dict[str, type[errors.RejectedError]] = {
 
 
 def encode(data: Data) -> bytes:
-    return data.encode() if isinstance(data, str) else data
+    if not isinstance(data, Data):
+        raise TypeError(f"a key or value must be str or bytes, not {type(data).__name__}")
+    return data.encode() if isinstance(data, str) else bytes(data)
+
+
+def encode_all(keys: Iterable[Data]) -> list[bytes]:
+    if isinstance(keys, Data):
+        raise TypeError("give a list of keys, not a single key")
+    return [encode(key) for key in keys]
 
 
 def millis(seconds: float) -> int:

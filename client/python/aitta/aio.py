@@ -19,7 +19,7 @@ import grpc
 
 from . import _aio_runtime as runtime
 from . import _core as core
-from ._core import Data, encode, millis, optional_millis
+from ._core import Data, encode, encode_all, millis, optional_millis
 from .errors import AittaError, BatchError, ClosedError, LockTimeoutError, UnavailableError
 from .v1 import kv_pb2 as kv
 from .v1 import lock_pb2 as locking
@@ -54,15 +54,22 @@ class Client:
         target = core.target(hosts)
         options = [*core.CHANNEL_OPTIONS, ("grpc.default_authority", f"{server_name or hosts[0][0]}:{hosts[0][1]}")]
 
-        def channel() -> Any:
-            if tls is False:
-                return runtime.insecure_channel(target, options)
-            trusted = None if tls is True else Path(tls).read_bytes()
-            return runtime.secure_channel(target, grpc.ssl_channel_credentials(trusted), options)
+        trusted = None if isinstance(tls, bool) else Path(tls).read_bytes()
+        self._channels: list[Any] = []
 
+        def open_channel(*more: tuple[str, int]) -> Any:
+            if tls is False:
+                channel = runtime.insecure_channel(target, [*options, *more])
+            else:
+                channel = runtime.secure_channel(target, grpc.ssl_channel_credentials(trusted), [*options, *more])
+            self._channels.append(channel)
+            return channel
+
+        self._open_channel = open_channel
         # Locks have their own round robin, so that a renewal that has timed out is repeated on another node.
-        self._channels = channel(), channel()
-        self._methods = core.methods(self._channels[0], core.KV) | core.methods(self._channels[1], core.LOCKING)
+        self._methods = core.methods(open_channel(), core.KV) | core.methods(open_channel(), core.LOCKING)
+        # For each channel of streams: its methods, and the streams that have a call on it.
+        self._stream_channels: list[tuple[dict[str, Any], set[_Stream]]] = []
         self._timeout = timeout
         self._token = token
         self._leases: set[Lease] = set()
@@ -99,15 +106,25 @@ class Client:
         if self._closed.is_set():
             raise ClosedError("the client is closed", "CLIENT_CLOSED")
 
-    def _start(self, method: str, request: Any, timeout: float | None) -> Any:
+    def _channel_for_stream(self) -> tuple[dict[str, Any], set[_Stream]]:
+        """Streams have connections of their own, so that they never keep a renewal or another call waiting."""
+        self._check_open()
+        for methods, streams in self._stream_channels:
+            if len(streams) < core.STREAMS_PER_CHANNEL:
+                return methods, streams
+        channel = self._open_channel(("grpc.use_local_subchannel_pool", 1))
+        self._stream_channels.append((core.methods(channel, core.KV) | core.methods(channel, core.LOCKING), set()))
+        return self._stream_channels[-1]
+
+    def _start(self, method: Any, request: Any, timeout: float | None) -> Any:
         self._check_open()
         token = self._token() if callable(self._token) else self._token
         metadata = (("authorization", f"Bearer {token.strip()}"),) if token else None
-        return self._methods[method](request, timeout=timeout, metadata=metadata)
+        return method(request, timeout=timeout, metadata=metadata)
 
     async def _call(self, method: str, request: Any, request_id: str = "", timeout: float | None = None) -> Any:
         try:
-            call = self._start(method, request, self._timeout if timeout is None else timeout)
+            call = self._start(self._methods[method], request, self._timeout if timeout is None else timeout)
             response = await runtime.result(call, self._closed)
         except grpc.RpcError as failure:
             self._check_open()
@@ -124,12 +141,15 @@ class _Stream:
         self._client, self._method, self._request = client, method, request
         self._backoff = core.Backoff(client._timeout)
         self._call: Any = None
+        self._streams_of_channel: set[_Stream] = set()
 
     async def read(self) -> Any:
         """The next response; None if the node has ended the stream."""
         while True:
             if self._call is None:
-                self._call = self._client._start(self._method, self._request(), None)
+                methods, self._streams_of_channel = self._client._channel_for_stream()
+                self._streams_of_channel.add(self)
+                self._call = self._client._start(methods[self._method], self._request(), None)
             try:
                 response = await runtime.read(self._call, self._client._closed)
             except grpc.RpcError as failure:
@@ -155,6 +175,7 @@ class _Stream:
         return response
 
     def cancel(self) -> None:
+        self._streams_of_channel.discard(self)
         call, self._call = self._call, None
         if call is not None:
             call.cancel()
@@ -225,7 +246,7 @@ class Table:
 
     async def multi_get(self, keys: Iterable[Data]) -> list[kv.KeyRead | None]:
         """Like `get` for each key, in one call. Raises BatchError if some keys fail."""
-        request = kv.MultiGetRequest(table=self.name, keys=[encode(key) for key in keys], **self._reading)
+        request = kv.MultiGetRequest(table=self.name, keys=encode_all(keys), **self._reading)
         backoff = core.Backoff(self._client._timeout)
         while True:
             reads = (await self._client._call("MultiGet", request)).reads
@@ -254,7 +275,7 @@ class Table:
 
     async def multi_delete(self, keys: Iterable[Data], *, request_id: str | None = None) -> list[bool]:
         """Returns whether each key existed. The batch is not atomic, and raises BatchError if some keys fail."""
-        request = kv.MultiDeleteRequest(keys=[encode(key) for key in keys])
+        request = kv.MultiDeleteRequest(keys=encode_all(keys))
         deletes = (await self._write("MultiDelete", request, request_id)).deletes
         return core.batch_results(deletes, [delete.existed for delete in deletes])
 
@@ -272,7 +293,7 @@ class Table:
 
     async def execute(self, *command: Data | float, request_id: str | None = None) -> Any:
         """Runs a Redis command, and returns its reply with the types of RESP3. An error reply raises RedisError."""
-        arguments = [word if isinstance(word, bytes) else str(word).encode() for word in command]
+        arguments = [encode(str(word) if type(word) in (int, float) else word) for word in command]
         response = await self._write("Execute", kv.ExecuteRequest(arguments=arguments, **self._reading), request_id)
         return core.redis_value(response.reply)
 
@@ -329,20 +350,21 @@ class Table:
         """Holds a lock during the block. Locks are granted in the order of arrival, and are not reentrant.
 
         lease: the seconds for which a crashed holder blocks the others. The client renews the lease in the background.
-        wait: the seconds after which LockTimeoutError is raised; None to wait for as long as it takes.
+        wait: the seconds after which LockTimeoutError is raised; None to wait for as long as it takes. While no node
+            responds, the client's `timeout` applies instead.
         holder: what `Election.leader` reports.
         """
         deadline = None if wait is None else time.monotonic() + wait
         while True:
             claim = locking.Claim(id=secrets.token_urlsafe(16), lease_millis=millis(lease), holder=holder)
             attempt = Lease(self._client, self.name, encode(name), claim)
+            is_acquired = False
             try:
-                if await attempt._acquire(deadline):
+                if is_acquired := await attempt._acquire(deadline):
                     yield attempt
                     return
             finally:
-                # Also after a failure or a cancellation, because the grant may have been on its way.
-                await attempt.release()
+                await (attempt.release() if is_acquired else attempt._abandon())
 
     def election(self, name: Data) -> Election:
         return Election(self, encode(name))
@@ -428,6 +450,19 @@ class Lease:
             await self._repeat("Release", locking.ReleaseRequest(**self._names), deadline)
         except AittaError as error:
             _log.info("The lock %r was not released, and will expire: %s", self._names["key"], error)
+
+    async def _abandon(self) -> None:
+        """Releases a grant that may have been on its way. A cancelled caller waits for that only briefly."""
+        done = runtime.Event()
+
+        async def release() -> None:
+            try:
+                await self.release()
+            finally:
+                done.set()
+
+        runtime.spawn(release)
+        await runtime.wait(done, 1)
 
     def _usable_until(self) -> float:
         return self._counts_from + 4 * self._fifth

@@ -48,6 +48,21 @@ test('concurrent writes, and a repeated request id, are applied once', async () 
   await rejects(table.increment('n', 0.5), RangeError);
 });
 
+test('other types are rejected, and change nothing', async () => {
+  await table.set('k', 'v');
+  for (const wrong of [undefined, null, 42, 42n, {}, new ArrayBuffer(1), Float32Array.of(1.5)]) await rejects(table.set('k', wrong), TypeError);
+  await rejects(table.execute(['SET', 'k', undefined]), TypeError);
+  for (const wrong of [{ k: 'w' }, ['kw']]) await rejects(table.multiSet(wrong), TypeError);
+  equal(String((await table.get('k')).value), 'v');
+});
+
+test('more watches than a connection carries', { timeout: 120_000 }, async () => {
+  const watches = await Promise.all(Array.from({ length: 1100 }, () => table.watch({ key: 'many too' })));
+  await (await table.lock('beside')).release();
+  await table.set('many too', '1');
+  for (const watch of watches) equal(String((await first(watch)).value), '1');
+});
+
 test('a message above 4 MiB', async () => {
   const watch = await table.watch({ key: 'large' });
   await table.set('large', Buffer.alloc(4 * 2 ** 20));

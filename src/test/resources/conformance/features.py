@@ -43,6 +43,15 @@ class Blocking(unittest.TestCase):
     def test_a_repeated_request_id_is_applied_once(self):
         self.assertEqual([self.table.increment("n", 2**60, request_id="python") for _ in range(2)], [2**60] * 2)
 
+    def test_other_types_are_rejected_and_change_nothing(self):
+        self.table.set("k", bytearray(b"v"))
+        self.table.execute("APPEND", "k", memoryview(b"w"))
+        for wrong in None, 42, ["v"]:
+            self.assertRaises(TypeError, self.table.set, "k", wrong)
+        self.assertRaises(TypeError, self.table.execute, "SET", "k", None)
+        self.assertRaises(TypeError, self.table.multi_delete, "key")
+        self.assertEqual(self.table.get("k").value, b"vw")
+
     def test_a_message_above_four_mebibytes(self):
         with self.table.watch(key="large") as watch:
             self.table.set("large", bytes(4 * 2**20))
@@ -165,6 +174,21 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
             self.assertIsInstance(result, asyncio.CancelledError)
         async with self.table.lock("cancelled", wait=60) as lease:
             self.assertTrue(lease.held)
+
+    async def test_more_watches_than_a_connection_carries(self):
+        managers = [self.table.watch(key="many") for _ in range(1100)]
+        watches = await asyncio.wait_for(asyncio.gather(*map(self.enterAsyncContext, managers)), 120)
+        async with self.table.lock("beside"):
+            await self.table.set("many", "1")
+        self.assertEqual({(await anext(watch)).value for watch in watches}, {b"1"})
+
+    async def test_a_cancelled_wait_ends_although_no_node_responds(self):
+        async with aitta.aio.Client(DEAD, timeout=600) as client:
+            waiting = asyncio.create_task(client.table().lock("down", lease=600).__aenter__())
+            await asyncio.sleep(0.1)
+            waiting.cancel()
+            await asyncio.wait([waiting], timeout=60)
+            self.assertTrue(waiting.cancelled())
 
     async def test_a_watch_survives_a_cancelled_read_and_ends_with_its_client(self):
         async with self.table.watch(key="slow") as watch:

@@ -97,11 +97,11 @@ public final class TypedTable<K, V> {
         return table.multiGet(encoded).map(outcomes -> {
             var found = new LinkedHashMap<K, V>();
             for (int i = 0; i < outcomes.size(); i++) {
-                if (outcomes.get(i) instanceof ReadOutcome.Failed failed) {
-                    throw failed.error();
-                }
-                if (outcomes.get(i) instanceof ReadOutcome.Found one) {
+                ReadOutcome outcome = outcomes.get(i);
+                if (outcome instanceof ReadOutcome.Found one) {
                     found.put(plain.get(i), decode(values, one.value().bytes(), encoded.get(i)));
+                } else if (!(outcome instanceof ReadOutcome.Missing)) {
+                    throw ((ReadOutcome.Failed) outcome).error();
                 }
             }
             return found;

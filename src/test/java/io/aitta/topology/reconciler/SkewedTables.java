@@ -176,9 +176,11 @@ final class SkewedTables {
         assertThat(!cluster.down.contains(to) && before.node(to).orElseThrow().takesReplicas())
                 .as("the target of %s takes replicas", move)
                 .isTrue();
+        // A node can grow beyond the watermark by itself. It then still takes empty partitions, such as a coordinator.
+        int percent = bytesOf(partition) == 0 ? 100 : DiskCapacity.WATERMARK_PERCENT + 2;
         assertThat(storedOn(to) + bytesOf(partition))
                 .as("the bytes on the target of %s", move)
-                .isLessThan(units.get(to) * BYTES_PER_UNIT * (DiskCapacity.WATERMARK_PERCENT + 2) / 100.0);
+                .isLessThan(units.get(to) * BYTES_PER_UNIT * percent / 100.0);
         if (move.cause() == MoveCause.MOVE_CAUSE_BALANCE) {
             changes.add(new Change(step, move.partition(), true, move.from().orElseThrow(), to));
         }

@@ -57,7 +57,7 @@ final class RememberedRequests {
         Optional<StoredRequest> found = Optional.empty();
         boolean isComplete = true;
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            var stored = findIn(bucket);
+            var stored = rowIn(bucket).map(row -> keys.rows().parse(StoredRequest.parser(), row));
             isComplete &= stored.isPresent();
             found = stored.isPresent() ? stored : found;
         }
@@ -76,21 +76,18 @@ final class RememberedRequests {
                 keys.rows().parse(Outcome.parser(), found.get().getOutcome().toByteArray()));
     }
 
-    private Optional<StoredRequest> findIn(int bucket) {
+    private Optional<byte[]> rowIn(int bucket) {
         int window = RequestRows.windowOf(keys.clockMillis());
         // Read both rows in any case, so that one trial finds all rows that the operation needs.
         byte[] current = keys.rows().get(rowKey(bucket, window));
         byte[] previous = keys.rows().get(rowKey(bucket, window - 1));
-        return Optional.ofNullable(current != null ? current : previous)
-                .map(row -> keys.rows().parse(StoredRequest.parser(), row));
+        return Optional.ofNullable(current != null ? current : previous);
     }
 
     /** Reads the rows that {@link #find} needs, for a {@link Trial}, whose rows may be invented. */
     void touch() {
-        int window = RequestRows.windowOf(keys.clockMillis());
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            keys.rows().get(rowKey(bucket, window));
-            keys.rows().get(rowKey(bucket, window - 1));
+            var unused = rowIn(bucket);
         }
     }
 

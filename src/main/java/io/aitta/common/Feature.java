@@ -27,6 +27,10 @@ public enum Feature {
 
     /** Writes with a request id, and the rows that remember their outcomes. */
     REQUEST_IDS(6),
+
+    /** Grants for key prefixes and the right to flush: in the users' records, and in the requests that replicas check. */
+    KEY_GRANTS(6),
+
     /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
     SUPERVISED_LOADS(6);
 

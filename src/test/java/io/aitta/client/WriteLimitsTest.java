@@ -14,6 +14,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Quotas;
 import io.aitta.platform.security.TokenAuthorizer;
@@ -163,7 +164,7 @@ class WriteLimitsTest {
     @ValueSource(booleans = {false, true})
     void aWriteWithAnUnknownTokenIsRejected(boolean pipelining, @TempDir Path dir) throws Exception {
         var access = new TokenAuthorizer(TokenFile.read(Files.write(
-                dir.resolve("tokens"), List.of(TokenFile.line("ops", Tokens.create(), TokenFile.grants("admin"))))));
+                dir.resolve("tokens"), List.of(TokenFile.line("ops", Tokens.create(), Grant.parse("admin"))))));
         client = serve(16_384, new PortSecurity(access, new AuditLog(), Optional.empty(), Quotas.none()))
                 .token(Tokens.create())
                 .pipelining(pipelining)

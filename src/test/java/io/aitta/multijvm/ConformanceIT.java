@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -134,8 +135,8 @@ class ConformanceIT {
         var tokens = Files.write(
                 dir.resolve("tokens"),
                 List.of(
-                        TokenFile.line("writer", writer, TokenFile.grants("admin")),
-                        TokenFile.line("reader", reader, TokenFile.grants("read-only:default"))));
+                        TokenFile.line("writer", writer, Grant.parse("admin")),
+                        TokenFile.line("reader", reader, Grant.parse("read-only:default"))));
         var node = new ClusterNode("n1", "127.0.0.1", dir.resolve("n1"), dir.resolve("n1.log"));
         try {
             node.begin(

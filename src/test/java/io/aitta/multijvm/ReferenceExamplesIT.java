@@ -7,6 +7,7 @@ import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.multijvm.Transcript.Example;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -81,7 +82,7 @@ class ReferenceExamplesIT {
         Files.copy(ca.authority(), dir.resolve("ca.crt"));
         Files.copy(Path.of("README.md"), dir.resolve("README.md"));
         Files.writeString(dir.resolve("admin.token"), token);
-        Files.writeString(dir.resolve("tokens"), TokenFile.line("root", token, TokenFile.grants("admin")));
+        Files.writeString(dir.resolve("tokens"), TokenFile.line("root", token, Grant.parse("admin")));
         protectedNode = new ClusterNode("n1", "127.0.0.1", dir.resolve("n1"), dir.resolve("n1.log"));
         protectedNode.begin(
                 Optional.empty(),

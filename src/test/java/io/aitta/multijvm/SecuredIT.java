@@ -11,6 +11,7 @@ import io.aitta.Programs;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.common.UserSyntax;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -427,7 +428,7 @@ class SecuredIT {
     }
 
     private static String line(String name, String token, String roles) {
-        return TokenFile.line(name, token, TokenFile.grants(roles));
+        return TokenFile.line(name, token, Grant.parse(roles));
     }
 
     private Path writeTokens(String... lines) throws Exception {

@@ -9,7 +9,6 @@ import io.aitta.api.ClientConnection;
 import io.aitta.api.CommandService;
 import io.aitta.api.PermissionStage;
 import io.aitta.api.RequestContext;
-import io.aitta.common.Exceptions;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.AuditLog;
 import io.aitta.platform.security.Authorizer;
@@ -115,7 +114,7 @@ final class GrpcAuthorizer {
     }
 
     private ApiException rejected(String who, String from, String action, AccessDenied denied) {
-        audit.rejected(who, from, "grpc " + action, denied.reason().name(), Exceptions.messageOf(denied));
+        audit.rejected(who, from, "grpc " + action, denied.reason().name(), denied.logged());
         return ApiException.of(denied);
     }
 

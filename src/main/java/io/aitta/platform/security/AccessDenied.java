@@ -1,5 +1,6 @@
 package io.aitta.platform.security;
 
+import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 
 /**
@@ -10,10 +11,26 @@ public final class AccessDenied extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     private final ErrorReason reason;
+    private final String logged;
 
     AccessDenied(ErrorReason reason, String message) {
+        this(reason, message, message);
+    }
+
+    private AccessDenied(ErrorReason reason, String message, String logged) {
         super(message, null, false, false);
         this.reason = reason;
+        this.logged = logged;
+    }
+
+    /** Returns this denial with another text for the logs, because its message quotes a key. */
+    AccessDenied loggedAs(String withoutKey) {
+        return new AccessDenied(reason, Exceptions.messageOf(this), withoutKey);
+    }
+
+    /** The message for the logs, which never quotes a key. */
+    public String logged() {
+        return logged;
     }
 
     public ErrorReason reason() {

@@ -1,5 +1,7 @@
 package io.aitta.platform.security;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyPrefixes;
 import io.aitta.proto.v1.User;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -18,10 +20,15 @@ public interface Authorizer {
         public void requireKnown() {}
 
         @Override
-        public void require(Role role, String table) {}
+        public void require(Role role, String table, ByteString key) {}
 
         @Override
-        public void requireEverywhere(Role role) {}
+        public KeyPrefixes keys(Role role, String table) {
+            return KeyPrefixes.ALL;
+        }
+
+        @Override
+        public void requireFlush(String table) {}
 
         @Override
         public void requireScripts() {}

@@ -16,7 +16,7 @@ public record PortSecurity(Authorizer access, AuditLog audit, Optional<Tls> tls,
 
     /** For a port that only this machine can reach, and that only the holder of the token may use. */
     public static PortSecurity ofToken(String token) {
-        String line = TokenFile.line("owner", token, TokenFile.grants("admin"));
+        String line = TokenFile.line("owner", token, Grant.parse("admin"));
         var access = new TokenAuthorizer(TokenFile.parse(List.of(line), "the port's token"));
         return new PortSecurity(access, new AuditLog(), Optional.empty(), Quotas.none());
     }

@@ -1,5 +1,7 @@
 package io.aitta.platform.security;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyPrefixes;
 import java.time.Duration;
 import java.util.List;
 
@@ -20,11 +22,43 @@ public interface Principal {
     /** Checks that the token is still valid. */
     void requireKnown();
 
-    /** Checks that the caller has a role for a table. A system table needs the role admin for all tables. */
-    void require(Role role, String table);
+    /**
+     * Checks that the caller has a role for a whole table. A grant for a key prefix never passes this check, so code that
+     * does not know about prefixes denies their users. A system table needs the role admin for all tables.
+     */
+    default void require(Role role, String table) {
+        require(role, table, ByteString.EMPTY);
+    }
+
+    /**
+     * Checks that the caller has a role for a key or a channel. If so, the caller also has the role for every longer key
+     * that begins with {@code key}, so this method also checks a scan of a prefix.
+     */
+    void require(Role role, String table, ByteString key);
+
+    /**
+     * The keys and channels of a table for which the caller has a role; empty if there are none.
+     *
+     * @throws AccessDenied if the token is no longer valid
+     */
+    KeyPrefixes keys(Role role, String table);
+
+    /** Checks that the caller has a role for at least some keys of a table, and returns those keys. */
+    default KeyPrefixes requireKeys(Role role, String table) {
+        var keys = keys(role, table);
+        if (keys.isEmpty()) {
+            require(role, table);
+        }
+        return keys;
+    }
+
+    /** Checks that the caller may delete all keys of a table with one request. */
+    void requireFlush(String table);
 
     /** Checks that the caller has a role for all tables. */
-    void requireEverywhere(Role role);
+    default void requireEverywhere(Role role) {
+        require(role, Grant.ALL);
+    }
 
     /** Checks that the caller may store and run scripts. */
     void requireScripts();
@@ -54,7 +88,7 @@ public interface Principal {
         return List.of();
     }
 
-    /** Whether the caller has a role for a table. */
+    /** Whether the caller has a role for a whole table. */
     default boolean has(Role role, String table) {
         try {
             require(role, table);

@@ -1,6 +1,9 @@
 package io.aitta.platform.security;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyPrefixes;
 import io.aitta.common.OutsideText;
+import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.User;
@@ -63,10 +66,7 @@ public final class TokenAuthorizer implements Authorizer {
         }
         var byHash = new HashMap<String, TokenEntry>();
         for (User user : users) {
-            var grants = user.getGrantsList().stream()
-                    .flatMap(grant -> TokenFile.grants(grant).stream())
-                    .toList();
-            var entry = new TokenEntry(user.getName(), grants, !user.getNoScripts(), TokenEntry.NEVER);
+            var entry = TokenEntry.of(user);
             byHash.put(user.getTokenHash(), entry);
             for (OldToken old : user.getOldTokensList()) {
                 byHash.put(old.getTokenHash(), entry.expiringAt(old.getExpiresMillis()));
@@ -177,22 +177,42 @@ public final class TokenAuthorizer implements Authorizer {
         }
 
         @Override
-        public void require(Role role, String table) {
+        public void require(Role role, String table, ByteString key) {
             var holder = holder();
-            // System tables need the admin role, because _meta holds the token hashes and the scripts of all users.
-            if (table.startsWith("_") && !holder.may(Role.ADMIN, Grant.ALL)) {
-                throw denied("lacks the role 'admin' for all tables, which the system table '" + OutsideText.name(table)
-                        + "' needs");
+            if (holder.may(role, table, key)) {
+                return;
             }
-            if (!holder.may(role, table)) {
-                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + OutsideText.name(table) + "'";
-                throw denied("lacks the role '" + role.word() + "' for " + where);
+            if (table.startsWith("_")) {
+                throw denied("lacks the grant 'admin', which the system table '" + OutsideText.name(table) + "' needs");
             }
+            if (table.equals(Grant.ALL)) {
+                throw denied("lacks the grant '" + role.word() + "' for all tables");
+            }
+            String lacksTable = "lacks the grant '" + UserSyntax.grantFor(role.word(), table, ByteString.EMPTY) + "'";
+            if (holder.keys(Role.READ_ONLY, table).isEmpty() || role == Role.ADMIN) {
+                throw denied(lacksTable);
+            }
+            if (key.isEmpty()) {
+                throw denied(lacksTable + ": this request is not limited to its key prefixes");
+            }
+            throw denied("lacks the grant '" + UserSyntax.grantFor(role.word(), table, key) + "'")
+                    .loggedAs("the token of '" + name + "' " + lacksTable + " or a prefix of the key");
         }
 
         @Override
-        public void requireEverywhere(Role role) {
-            require(role, Grant.ALL);
+        public KeyPrefixes keys(Role role, String table) {
+            return holder().keys(role, table);
+        }
+
+        @Override
+        public void requireFlush(String table) {
+            require(Role.READ_WRITE, table);
+            var holder = holder();
+            if (!holder.mayFlush() && !holder.may(Role.ADMIN, table)) {
+                throw denied("may not empty the table '" + OutsideText.name(table)
+                        + "': that needs the user option --flush, or the grant '"
+                        + UserSyntax.grantFor(Role.ADMIN.word(), table, ByteString.EMPTY) + "'");
+            }
         }
 
         @Override

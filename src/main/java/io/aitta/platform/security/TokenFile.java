@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
  * The tokens that a node accepts whatever the state of its cluster, as read from a file:
  *
  * <pre>
- * # NAME    HASH            ROLE[:TABLE[,TABLE..]] .. [no-scripts]
+ * # NAME    HASH            ROLE[:TABLE[/KEY_PREFIX],..] .. [no-scripts] [no-flush]
  * alice     sha256:9f86..   admin
  * orders    sha256:60303..  read-write:orders,orders.* read-only:catalog no-scripts
  * </pre>
@@ -27,6 +27,9 @@ public final class TokenFile {
     static final int MAX_TOKENS = 1_000;
 
     static final String NO_SCRIPTS = "no-scripts";
+
+    /** The option is negative, so that the lines from before release 0.6.0 keep their right. */
+    private static final String NO_FLUSH = "no-flush";
 
     /** The entries by token hash, in the order of the file. */
     private final Map<String, TokenEntry> holders;
@@ -65,12 +68,10 @@ public final class TokenFile {
 
     private static TokenEntry holder(String[] words) {
         var grants = new ArrayList<Grant>();
-        boolean mayUseScripts = true;
-        for (int i = 2; i < words.length; i++) {
-            if (words[i].equals(NO_SCRIPTS)) {
-                mayUseScripts = false;
-            } else {
-                grants.addAll(grants(words[i]));
+        var afterHash = List.of(words).subList(Math.min(2, words.length), words.length);
+        for (String word : afterHash) {
+            if (!word.equals(NO_SCRIPTS) && !word.equals(NO_FLUSH)) {
+                grants.addAll(Grant.parse(word));
             }
         }
         if (grants.isEmpty()) {
@@ -78,26 +79,8 @@ public final class TokenFile {
         }
         UserSyntax.checkName(words[0]);
         UserSyntax.checkHash(words[1]);
-        return new TokenEntry(words[0], grants, mayUseScripts, TokenEntry.NEVER);
-    }
-
-    /**
-     * Reads {@code ROLE} or {@code ROLE:TABLE,TABLE}.
-     *
-     * @throws IllegalArgumentException if it is anything else
-     */
-    public static List<Grant> grants(String text) {
-        UserSyntax.checkGrant(text);
-        int colon = text.indexOf(':');
-        Role role = Role.of(colon < 0 ? text : text.substring(0, colon)).orElseThrow();
-        if (colon < 0) {
-            return List.of(new Grant(role, Grant.ALL));
-        }
-        var grants = new ArrayList<Grant>();
-        for (String tables : text.substring(colon + 1).split(",", -1)) {
-            grants.add(new Grant(role, tables));
-        }
-        return grants;
+        return new TokenEntry(
+                words[0], grants, !afterHash.contains(NO_SCRIPTS), !afterHash.contains(NO_FLUSH), TokenEntry.NEVER);
     }
 
     /**
@@ -106,15 +89,17 @@ public final class TokenFile {
      * @throws IllegalArgumentException if the name is invalid
      */
     public static String line(String name, String token, List<Grant> grants) {
-        return line(name, token, grants, true);
+        return line(name, token, grants, true, true);
     }
 
-    /** Like {@link #line(String, String, List)}, but adds {@code no-scripts} if the user may not use scripts. */
-    public static String line(String name, String token, List<Grant> grants, boolean mayUseScripts) {
+    /** Like {@link #line(String, String, List)}, but adds {@code no-scripts} and {@code no-flush} where they are needed. */
+    public static String line(String name, String token, List<Grant> grants, boolean mayUseScripts, boolean mayFlush) {
         UserSyntax.checkName(name);
+        boolean isWriter = grants.stream().anyMatch(grant -> grant.role() == Role.READ_WRITE);
         return name + " " + Tokens.hashed(token) + " "
                 + grants.stream().map(Grant::toString).collect(Collectors.joining(" "))
-                + (mayUseScripts ? "" : " " + NO_SCRIPTS);
+                + (mayUseScripts ? "" : " " + NO_SCRIPTS)
+                + (mayFlush || !isWriter ? "" : " " + NO_FLUSH);
     }
 
     Optional<TokenEntry> holderOf(String hash) {

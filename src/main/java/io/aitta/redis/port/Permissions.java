@@ -1,7 +1,6 @@
 package io.aitta.redis.port;
 
 import io.aitta.api.ApiException;
-import io.aitta.common.Exceptions;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.PortSecurity;
@@ -69,7 +68,7 @@ public final class Permissions {
                             client.address,
                             "redis connection",
                             denied.reason().name(),
-                            Exceptions.messageOf(denied));
+                            denied.logged());
             client.outbox.disconnect();
         }
     }
@@ -134,7 +133,7 @@ public final class Permissions {
         protection
                 .audit()
                 .rejected(
-                        who, client.address, "redis " + action, denied.reason().name(), Exceptions.messageOf(denied));
+                        who, client.address, "redis " + action, denied.reason().name(), denied.logged());
     }
 
     /** @throws RedisException if the quota of the client's table is exhausted */

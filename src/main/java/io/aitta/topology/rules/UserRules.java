@@ -4,6 +4,7 @@ import static io.aitta.topology.rules.Validation.rejectField;
 import static io.aitta.topology.rules.Validation.rejectIf;
 
 import io.aitta.common.Exceptions;
+import io.aitta.common.Feature;
 import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CreateUserRequest;
@@ -12,6 +13,7 @@ import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.User;
+import io.aitta.proto.v1.UserOrBuilder;
 import io.aitta.topology.ClusterLimits;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
@@ -45,12 +47,13 @@ final class UserRules {
                 ErrorReason.BAD_USER,
                 "name",
                 "Redis clients send the name 'default' with any token; choose another one");
-        checkGrants(request.getGrantsList());
+        checkGrants(topology, request.getGrantsList());
         checkHash(request.getTokenHash());
         var user = User.newBuilder()
                 .setName(name)
                 .addAllGrants(request.getGrantsList())
                 .setNoScripts(request.getNoScripts())
+                .setNoFlush(!request.getFlush() && limitsFlush(topology))
                 .setTokenHash(request.getTokenHash())
                 .build();
         var existing = topology.user(name);
@@ -73,12 +76,15 @@ final class UserRules {
     private static TopologyBuilder alter(Topology topology, AlterUserRequest request) {
         checkName(request.getName());
         rejectField(
-                request.getGrantsCount() == 0 && !request.hasNoScripts() && !request.getEndOverlap(),
+                request.getGrantsCount() == 0
+                        && !request.hasNoScripts()
+                        && !request.hasFlush()
+                        && !request.getEndOverlap(),
                 ErrorReason.BAD_USER,
                 "grants",
-                "nothing would change; give grants, no_scripts or end_overlap");
+                "nothing would change; give grants, no_scripts, flush or end_overlap");
         if (request.getGrantsCount() > 0) {
-            checkGrants(request.getGrantsList());
+            checkGrants(topology, request.getGrantsList());
         }
         User before = user(topology, request.getName());
         var user = before.toBuilder();
@@ -88,12 +94,28 @@ final class UserRules {
         if (request.hasNoScripts()) {
             user.setNoScripts(request.getNoScripts());
         }
+        if (request.hasFlush()) {
+            Validation.requireFeature(topology, Feature.KEY_GRANTS, "flush");
+            user.setNoFlush(!request.getFlush());
+        } else if (limitsFlush(topology) && !isWriter(before) && isWriter(user)) {
+            // A reader from before cluster version 6 had no right to keep.
+            user.setNoFlush(true);
+        }
         if (request.getEndOverlap()) {
             user.clearOldTokens();
         }
         return user.build().equals(before)
                 ? topology.toBuilder()
                 : put(topology, user.build()).describe("user '%s' was altered", before.getName());
+    }
+
+    /** Nodes of release 0.5.0 let every writer flush, so a record must not promise otherwise while they may be running. */
+    private static boolean limitsFlush(Topology topology) {
+        return Feature.KEY_GRANTS.isEnabledAt(topology.clusterVersion());
+    }
+
+    private static boolean isWriter(UserOrBuilder user) {
+        return user.getGrantsList().stream().anyMatch(grant -> !grant.startsWith("read-only"));
     }
 
     private static TopologyBuilder rotate(Topology topology, RotateTokenRequest request, ByAdmin now) {
@@ -196,7 +218,7 @@ final class UserRules {
         check("token_hash", () -> UserSyntax.checkHash(hash));
     }
 
-    private static void checkGrants(List<String> grants) {
+    private static void checkGrants(Topology topology, List<String> grants) {
         rejectField(
                 grants.isEmpty(),
                 ErrorReason.BAD_USER,
@@ -210,6 +232,9 @@ final class UserRules {
                 "the grants of a user have at most " + MAX_GRANT_CHARACTERS + " characters, not " + characters
                         + "; use prefixes such as 'orders.*' instead of lists of tables");
         check("grants", () -> grants.forEach(UserSyntax::checkGrant));
+        if (grants.stream().anyMatch(UserSyntax::hasPrefix)) {
+            Validation.requireFeature(topology, Feature.KEY_GRANTS, "a key prefix");
+        }
     }
 
     private static void check(String field, Runnable syntax) {

@@ -7,6 +7,7 @@ import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.platform.security.Authorizer;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -45,7 +46,7 @@ class UserServiceTest {
 
     @BeforeEach
     void readTokenFile(@TempDir Path dir) throws Exception {
-        String line = TokenFile.line("root", "of the file", TokenFile.grants("admin"));
+        String line = TokenFile.line("root", "of the file", Grant.parse("admin"));
         access = new TokenAuthorizer(TokenFile.read(Files.writeString(dir.resolve("tokens"), line)));
     }
 

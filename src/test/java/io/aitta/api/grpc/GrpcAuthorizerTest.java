@@ -20,6 +20,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Quotas;
 import io.aitta.platform.security.TokenAuthorizer;
@@ -559,7 +560,7 @@ class GrpcAuthorizerTest {
     }
 
     private static String line(String name, String token, String roles) {
-        return TokenFile.line(name, token, TokenFile.grants(roles));
+        return TokenFile.line(name, token, Grant.parse(roles));
     }
 
     private static TokenFile tokens(String... lines) throws Exception {

@@ -8,6 +8,7 @@ import io.aitta.api.OpenServer;
 import io.aitta.api.http.ApiRoute;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.platform.security.AccessDenied;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
@@ -30,8 +31,8 @@ class HttpNeedsTest {
     @Test
     void everyHttpRouteNeedsTheSamePermissionAsItsGrpcMethod() throws Exception {
         String token = Tokens.create();
-        var file = Files.write(
-                dir.resolve("tokens"), List.of(TokenFile.line("reader", token, TokenFile.grants("read-only"))));
+        var file =
+                Files.write(dir.resolve("tokens"), List.of(TokenFile.line("reader", token, Grant.parse("read-only"))));
         var reader = new TokenAuthorizer(TokenFile.read(file)).caller("Bearer " + token);
         var admin = AdminProto.getDescriptor().findServiceByName("Admin");
         var routes = ApiRoute.of(admin, (method, request, call) -> null);

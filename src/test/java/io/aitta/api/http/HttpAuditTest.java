@@ -13,6 +13,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.common.UserSyntax;
 import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -109,8 +110,8 @@ class HttpAuditTest {
         var file = Files.write(
                 dir.resolve("tokens"),
                 List.of(
-                        TokenFile.line("ops", admin, TokenFile.grants("admin")),
-                        TokenFile.line("reader", reader, TokenFile.grants("read-only:orders"))));
+                        TokenFile.line("ops", admin, Grant.parse("admin")),
+                        TokenFile.line("reader", reader, Grant.parse("read-only:orders"))));
         try (var server =
                 new OpenHttpServer(new TokenGuard(new TokenAuthorizer(TokenFile.read(file)), "127.0.0.1"), routes())) {
             assertThat(migrate(server, admin).statusCode()).isEqualTo(200);

@@ -9,6 +9,7 @@ import ch.qos.logback.core.read.ListAppender;
 import io.aitta.Await;
 import io.aitta.api.Eventually;
 import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -43,9 +44,9 @@ class KeysOverHttpProtectionTest {
     private static final String WRITER = Tokens.create();
     private static final String READER = Tokens.create();
     private static final Path TOKENS = fileWith(
-            TokenFile.line("ops", ADMIN, TokenFile.grants("admin")),
-            TokenFile.line("writer", WRITER, TokenFile.grants("read-write:orders")),
-            TokenFile.line("reader", READER, TokenFile.grants("read-only:orders")));
+            TokenFile.line("ops", ADMIN, Grant.parse("admin")),
+            TokenFile.line("writer", WRITER, Grant.parse("read-write:orders")),
+            TokenFile.line("reader", READER, Grant.parse("read-only:orders")));
 
     /** It has memory for a few connections and one large value in flight, but not for two. */
     @RegisterExtension

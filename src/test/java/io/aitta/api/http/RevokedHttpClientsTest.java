@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -41,7 +42,7 @@ class RevokedHttpClientsTest {
 
     @BeforeEach
     void openPort(@TempDir Path dir) throws IOException {
-        var tokens = List.of(TokenFile.line("bob", bob, TokenFile.grants("read-only")));
+        var tokens = List.of(TokenFile.line("bob", bob, Grant.parse("read-only")));
         access = new TokenAuthorizer(TokenFile.read(Files.write(dir.resolve("tokens"), tokens)));
         grantToAnn("admin");
         var routes = ApiRoute.of(

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.api.ApiException;
 import io.aitta.api.http.HttpGuard.RequestedAction;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -38,9 +39,9 @@ class TokenGuardTest {
         var file = Files.write(
                 dir.resolve("tokens"),
                 List.of(
-                        TokenFile.line("ops", admin, TokenFile.grants("admin")),
-                        TokenFile.line("reader", reader, TokenFile.grants("read-only:mine")),
-                        TokenFile.line("owner", owner, TokenFile.grants("admin:mine"))));
+                        TokenFile.line("ops", admin, Grant.parse("admin")),
+                        TokenFile.line("reader", reader, Grant.parse("read-only:mine")),
+                        TokenFile.line("owner", owner, Grant.parse("admin:mine"))));
         access = new TokenAuthorizer(TokenFile.read(file));
         guard = new TokenGuard(access, HERE);
     }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.client.AittaTable;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.Acknowledgement;
@@ -72,8 +73,8 @@ class IdempotencyKeyTest {
             return Files.write(
                     Files.createTempFile("aitta-ids", null),
                     List.of(
-                            TokenFile.line("ann", ANN, TokenFile.grants("admin")),
-                            TokenFile.line("bob", BOB, TokenFile.grants("admin"))));
+                            TokenFile.line("ann", ANN, Grant.parse("admin")),
+                            TokenFile.line("bob", BOB, Grant.parse("admin"))));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -80,7 +80,7 @@ class SecurityTest {
     }
 
     private static String line(String token) {
-        return TokenFile.line("app", token, TokenFile.grants("admin"));
+        return TokenFile.line("app", token, Grant.parse("admin"));
     }
 
     private Path write(String name, String line) throws Exception {

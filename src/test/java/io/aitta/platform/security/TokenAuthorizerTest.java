@@ -23,9 +23,9 @@ class TokenAuthorizerTest {
         assertThat(caller.name()).isEqualTo("app");
         assertThatCode(() -> caller.require(Role.READ_WRITE, "mine")).doesNotThrowAnyException();
         assertThat(denied(() -> caller.require(Role.READ_ONLY, "other")))
-                .isEqualTo("PERMISSION_DENIED: the token of 'app' lacks the role 'read-only' for the table 'other'");
+                .isEqualTo("PERMISSION_DENIED: the token of 'app' lacks the grant 'read-only:other'");
         assertThat(denied(() -> caller.requireEverywhere(Role.ADMIN)))
-                .isEqualTo("PERMISSION_DENIED: the token of 'app' lacks the role 'admin' for all tables");
+                .isEqualTo("PERMISSION_DENIED: the token of 'app' lacks the grant 'admin' for all tables");
     }
 
     @Test

@@ -19,7 +19,7 @@ class TokenFileTest {
     @Test
     void aLinePrintedByTokenCreateIsValidInTheFile(@TempDir Path dir) throws Exception {
         var file = dir.resolve("tokens");
-        String line = TokenFile.line("orders-app", TOKEN, TokenFile.grants("read-write:orders,orders.*"));
+        String line = TokenFile.line("orders-app", TOKEN, Grant.parse("read-write:orders,orders.*"));
         Files.writeString(file, "# who may do what\n\n" + line + "\n");
         var holder = TokenFile.read(file).holderOf(Tokens.hashed(TOKEN)).orElseThrow();
         assertThat(holder.name()).isEqualTo("orders-app");

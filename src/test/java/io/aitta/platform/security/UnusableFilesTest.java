@@ -139,7 +139,7 @@ class UnusableFilesTest {
 
     @Test
     void anInvalidTokenFileIsReportedWithoutItsContentUntilTheOldOneIsBack() throws IOException {
-        write("tokens", TokenFile.line("app", Tokens.create(), TokenFile.grants("admin")));
+        write("tokens", TokenFile.line("app", Tokens.create(), Grant.parse("admin")));
         open(Map.of("token-file", "tokens"));
         var saved = Files.move(dir.resolve("tokens"), dir.resolve("saved"));
         write("tokens", "app admin s3cret");

@@ -17,7 +17,6 @@ import io.aitta.platform.security.AuditLog;
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Quotas;
-import io.aitta.platform.security.Role;
 import io.aitta.platform.security.TestQuotas;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
@@ -52,7 +51,9 @@ class PermissionsTest {
             TokenFile.line(
                     "writer",
                     WRITER,
-                    List.of(new Grant(Role.READ_WRITE, "default"), new Grant(Role.READ_ONLY, "orders"))),
+                    List.of(
+                            Grant.parse("read-write:default").get(0),
+                            Grant.parse("read-only:orders").get(0))),
             line("reader", READER, "read-only:default"),
             line("owner", OWNER, "admin:default"),
             line("ops", ADMIN, "admin"));
@@ -89,7 +90,7 @@ class PermissionsTest {
     }
 
     private static String line(String name, String token, String roles) {
-        return TokenFile.line(name, token, TokenFile.grants(roles));
+        return TokenFile.line(name, token, Grant.parse(roles));
     }
 
     private static TokenFile tokens(List<String> lines) throws Exception {
@@ -341,7 +342,7 @@ class PermissionsTest {
         client.call("SELECT", "orders");
         assertThat(client.call("GET", "a")).isNull();
         assertThat((String) client.call("SET", "a", "1"))
-                .isEqualTo("-NOPERM the token of 'writer' lacks the role 'read-write' for the table 'orders'");
+                .isEqualTo("-NOPERM the token of 'writer' lacks the grant 'read-write:orders'");
         client.call("AUTH", READER);
         assertThat((String) client.call("GET", "a")).startsWith("-NOPERM ");
         assertThat((String) client.call("CLIENT", "LIST")).startsWith("-NOPERM ");

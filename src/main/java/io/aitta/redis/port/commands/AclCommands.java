@@ -2,7 +2,6 @@ package io.aitta.redis.port.commands;
 
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.Role;
-import io.aitta.platform.security.TokenFile;
 import io.aitta.proto.v1.User;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.port.ConnectionCommands;
@@ -104,7 +103,7 @@ public final class AclCommands {
      */
     private static String rules(User user) {
         var grants = user.getGrantsList().stream()
-                .flatMap(grant -> TokenFile.grants(grant).stream())
+                .flatMap(grant -> Grant.parse(grant).stream())
                 .toList();
         var everywhere = grants.stream()
                 .filter(grant -> grant.tables().equals("*"))

@@ -162,6 +162,7 @@ public interface RestoreTarget {
                     .setName(user.getName())
                     .addAllGrants(user.getGrantsList())
                     .setNoScripts(user.getNoScripts())
+                    .setFlush(!user.getNoFlush())
                     .setTokenHash(user.getTokenHash())
                     .build());
         }

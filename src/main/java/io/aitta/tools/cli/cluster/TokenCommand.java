@@ -42,18 +42,14 @@ final class TokenCommand extends CommandGroup {
                 description = "The name of the user in the audit log: letters, digits, '@', '.', '_' and '-'.")
         private String name;
 
-        @Parameters(
-                index = "1..*",
-                arity = "1..*",
-                paramLabel = "ROLE[:TABLE,..]",
-                description = {
-                    "admin, read-write or read-only; each includes those after it.",
-                    "With tables, only for these, by name or prefix (orders.*)."
-                })
+        @Parameters(index = "1..*", arity = "1..*", paramLabel = UserCommand.GRANT, description = UserCommand.ROLES)
         private List<String> roles;
 
         @Option(names = "--no-scripts", description = "The token may not store or run Lua scripts (EVAL, SCRIPT).")
         private boolean withholdsScripts;
+
+        @Option(names = "--flush", description = UserCommand.FLUSH)
+        private boolean allowsFlush;
 
         @Override
         public Integer call() {
@@ -61,8 +57,8 @@ final class TokenCommand extends CommandGroup {
             String token = Tokens.create();
             String line;
             try {
-                roles.forEach(role -> grants.addAll(TokenFile.grants(role)));
-                line = TokenFile.line(name, token, grants, !withholdsScripts);
+                roles.forEach(role -> grants.addAll(Grant.parse(role)));
+                line = TokenFile.line(name, token, grants, !withholdsScripts, allowsFlush);
             } catch (IllegalArgumentException wrong) {
                 throw CommandException.badInput(wrong.getMessage());
             }

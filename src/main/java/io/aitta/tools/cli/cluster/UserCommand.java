@@ -1,6 +1,8 @@
 package io.aitta.tools.cli.cluster;
 
 import io.aitta.client.AittaException;
+import io.aitta.platform.security.Grant;
+import io.aitta.platform.security.Role;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.ChangeUserResponse;
@@ -44,10 +46,11 @@ import picocli.CommandLine.Parameters;
             UserCommand.RevokeCommand.class
         })
 final class UserCommand extends CommandGroup {
-    private static final String GRANT = "ROLE[:TABLE,..]";
-    private static final String ROLES =
-            "admin, read-write or read-only; each includes those after it. With tables, only "
-                    + "for these, by name or prefix (orders.*).";
+    static final String GRANT = "ROLE[:TABLE[/PREFIX],..]";
+    static final String ROLES = "admin, read-write or read-only; each includes those after it. With tables, only "
+            + "for these, by name or prefix (orders.*). With a PREFIX, only for the keys and channels that begin with it.";
+    static final String FLUSH =
+            "The user may empty the tables that it may write (FLUSHDB), as their administrators may.";
     private static final String TOKEN_JSON = "JSON: {\"epoch\",\"warnings\":[..],\"token\"}; no token with --hash";
 
     /** A command that changes one user. */
@@ -113,6 +116,7 @@ final class UserCommand extends CommandGroup {
             footer = {
                 "  aitta user create alice admin",
                 "  aitta user create orders-app read-write:orders,orders.* read-only:catalog > orders.token",
+                "  aitta user create cart read-write:orders/cart: read-only:catalog",
                 "  aitta user create reports read-only --no-scripts"
             })
     static final class CreateCommand extends WithToken {
@@ -122,12 +126,16 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--no-scripts", description = "The user may not store or run Lua scripts (EVAL, SCRIPT).")
         private boolean withholdsScripts;
 
+        @Option(names = "--flush", description = FLUSH)
+        private boolean allowsFlush;
+
         @Override
         int execute() {
             var request = CreateUserRequest.newBuilder()
                     .setName(name)
                     .addAllGrants(grants)
-                    .setNoScripts(withholdsScripts);
+                    .setNoScripts(withholdsScripts)
+                    .setFlush(allowsFlush);
             return issueToken("created", hash -> admin().createUser(
                             request.setTokenHash(hash).build()));
         }
@@ -158,12 +166,23 @@ final class UserCommand extends CommandGroup {
                     .column("USER", row -> row.user().getName())
                     .column("STORED IN", Row::storedIn)
                     .column("SCRIPTS", row -> row.user().getNoScripts() ? "no" : "yes")
+                    .column("FLUSH", row -> mayFlush(row.user()) ? "yes" : "no")
                     .column("OLD TOKENS UNTIL", row -> oldTokens(row.user()))
                     .column("GRANTS", row -> String.join(" ", row.user().getGrantsList()))
                     .of(Stream.concat(
                                     response.getTokenFileUsersList().stream().map(user -> new Row(user, "token file")),
                                     response.getUsersList().stream().map(user -> new Row(user, "cluster")))
                             .toList());
+        }
+
+        /** Whether the user may empty at least one table. */
+        private static boolean mayFlush(User user) {
+            return user.getGrantsList().stream()
+                    .flatMap(grant -> Grant.parse(grant).stream())
+                    .anyMatch(grant -> grant.role() == Role.ADMIN
+                            || grant.role() == Role.READ_WRITE
+                                    && grant.keyPrefix().isEmpty()
+                                    && !user.getNoFlush());
         }
 
         private static String oldTokens(User user) {
@@ -197,6 +216,12 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--scripts", description = "The user may store and run Lua scripts.")
         private boolean allowsScripts;
 
+        @Option(names = "--flush", description = FLUSH)
+        private boolean allowsFlush;
+
+        @Option(names = "--no-flush", description = "The user may not empty a table, unless it administers the table.")
+        private boolean withholdsFlush;
+
         @Option(
                 names = "--end-overlap",
                 description = "Revoke the old tokens that still work after 'aitta user rotate'.")
@@ -207,9 +232,8 @@ final class UserCommand extends CommandGroup {
             if (withholdsScripts && allowsScripts) {
                 throw CommandException.badInput("give either --scripts or --no-scripts, not both");
             }
-            if (grants.isEmpty() && !withholdsScripts && !allowsScripts && !endsOverlap) {
-                throw CommandException.badInput(
-                        "nothing would change; give roles, --scripts, --no-scripts or --end-overlap");
+            if (withholdsFlush && allowsFlush) {
+                throw CommandException.badInput("give either --flush or --no-flush, not both");
             }
             var request = AlterUserRequest.newBuilder()
                     .setName(name)
@@ -217,6 +241,13 @@ final class UserCommand extends CommandGroup {
                     .setEndOverlap(endsOverlap);
             if (withholdsScripts || allowsScripts) {
                 request.setNoScripts(withholdsScripts);
+            }
+            if (withholdsFlush || allowsFlush) {
+                request.setFlush(allowsFlush);
+            }
+            if (grants.isEmpty() && !request.hasNoScripts() && !request.hasFlush() && !endsOverlap) {
+                throw CommandException.badInput(
+                        "nothing would change; give roles or an option; see 'aitta user alter --help'");
             }
             return printChange("altered", admin().alterUser(request.build()));
         }

@@ -74,7 +74,7 @@ class UserCommandTest extends SingleNodeFixture {
 
         proxied.run("user", "alter", "app", "admin:a").prints("user app altered, epoch 7\n");
         proxied.run("user", "alter", "app", "--scripts").prints("user app altered, epoch 7\n");
-        proxied.run("user", "alter", "app").fails(2, "give roles, --scripts, --no-scripts or --end-overlap\n");
+        proxied.run("user", "alter", "app").fails(2, "give roles or an option; see 'aitta user alter --help'\n");
 
         var app = AlterUserRequest.newBuilder().setName("app");
         assertThat(proxy.requests(AlterUserRequest.class))

@@ -9,6 +9,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.ChangeFeed;
 import io.aitta.client.WatchTarget;
 import io.aitta.node.AittaNode;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
@@ -113,7 +114,7 @@ class RotationTest {
 
     private String acceptOnlyNewToken() throws IOException {
         String token = Tokens.create();
-        write("tokens", TokenFile.line("app", token, TokenFile.grants("admin")));
+        write("tokens", TokenFile.line("app", token, Grant.parse("admin")));
         return token;
     }
 

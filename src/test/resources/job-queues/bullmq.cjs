@@ -4,7 +4,7 @@ const { FlowProducer, Queue, Worker } = require('bullmq');
 
 const [producerAt, workerAt] = process.argv.slice(2).map((address) => {
   const [host, port] = address.split(':');
-  return { connection: { host, port: Number(port) } };
+  return { connection: { host, port: Number(port), password: process.env.AITTA_TOKEN } };
 });
 const fail = (error) => {
   console.error(error);

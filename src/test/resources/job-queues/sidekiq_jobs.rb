@@ -20,9 +20,10 @@ Sidekiq.configure_server do
 end
 
 unless Sidekiq.server?
-  Sidekiq.redis = { url: "redis://#{ARGV[0]}" }
+  login = ENV['AITTA_TOKEN'] && ":#{ENV['AITTA_TOKEN']}@"
+  Sidekiq.redis = { url: "redis://#{login}#{ARGV[0]}" }
   queues = %w[critical default low]
-  worker = spawn({ 'REDIS_URL' => "redis://#{ARGV[1]}", 'RAILS_ENV' => 'production' },
+  worker = spawn({ 'REDIS_URL' => "redis://#{login}#{ARGV[1]}", 'RAILS_ENV' => 'production' },
                  'sidekiq', '-r', File.expand_path(__FILE__), '-c', '5', *queues.flat_map { |queue| ['-q', queue] })
   begin
     input = Thread.new { $stdin.read }

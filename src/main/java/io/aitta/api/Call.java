@@ -5,7 +5,9 @@ import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.OutsideText;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.platform.config.GrpcSettings;
+import io.aitta.platform.security.Principal;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.User;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,8 +22,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  *
  * @param deadlineNanos the deadline, on the clock of {@link System#nanoTime()}
  * @param memory accounts for results that the request collects before it responds; released when it completes
- * @param caller the name of the caller's token, which selects the owner of the call's scripts;
- *     empty outside the gRPC port
+ * @param caller owns the call's scripts, and limits their keys; outside the gRPC port, a caller without any permission
  * @param connection an id shared by all calls whose writes must stay in order: see
  *     {@link PartitionAccess.Write#connection}
  * @param clientVersion the cluster version whose streams the client understands, from the metadata
@@ -32,13 +33,14 @@ public record Call(
         long deadlineNanos,
         RequestContext context,
         Reservation memory,
-        String caller,
+        Principal caller,
         int connection,
         int clientVersion,
         boolean isInStream) {
     /** How often an idle stream sends a response. Proxies close a stream that is silent, most of them after 60 s. */
     public static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(5);
 
+    private static final Principal NOBODY = Principal.of(User.getDefaultInstance());
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */
@@ -51,7 +53,7 @@ public record Call(
                 deadlineNanos,
                 context,
                 Reservation.NONE,
-                "",
+                NOBODY,
                 ThreadLocalRandom.current().nextInt(),
                 clientVersion,
                 false);
@@ -61,9 +63,8 @@ public record Call(
         return new Call(deadlineNanos, context, reservation, caller, connection, clientVersion, isInStream);
     }
 
-    /** Returns a copy of this call whose {@link #caller} is the token with this name. */
-    public Call by(String name) {
-        return new Call(deadlineNanos, context, memory, name, connection, clientVersion, isInStream);
+    public Call by(Principal principal) {
+        return new Call(deadlineNanos, context, memory, principal, connection, clientVersion, isInStream);
     }
 
     /** Returns the writes tagged with this call's {@link #connection}, which keeps them in order with its others. */

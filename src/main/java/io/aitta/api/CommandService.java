@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import io.aitta.platform.security.Role;
+import io.aitta.platform.security.Principal;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ExecuteRequest;
@@ -17,11 +17,10 @@ import java.util.concurrent.CompletionStage;
  */
 public interface CommandService {
 
-    /** The role that a request needs for its table. */
-    Role roleFor(ExecuteRequest request);
+    /** @throws io.aitta.platform.security.AccessDenied if the caller may not send this request */
+    void require(Principal caller, ExecuteRequest request);
 
-    /** Whether a request needs the permission to run scripts. */
-    boolean isScript(ExecuteRequest request);
+    boolean mayWrite(ExecuteRequest request);
 
     /** The number of keys of a request, for quotas. */
     int keyCount(ExecuteRequest request);

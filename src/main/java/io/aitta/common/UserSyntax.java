@@ -1,9 +1,6 @@
 package io.aitta.common;
 
-import com.google.protobuf.ByteString;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
@@ -21,7 +18,6 @@ public final class UserSyntax {
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._-]{0,63}");
     private static final Pattern TABLES = Pattern.compile("[A-Za-z0-9_.-]{1,64}\\*?|\\*");
     private static final Pattern PREFIX = Pattern.compile("(?:[!-~&&[^%,*]]|%\\p{XDigit}{2})++");
-    private static final int MAX_SUGGESTED_PREFIX_BYTES = 64;
     private static final List<String> ROLES = List.of("admin", "read-write", "read-only");
 
     private UserSyntax() {}
@@ -49,7 +45,7 @@ public final class UserSyntax {
                     check(
                             !roleAndTables[0].equals("admin"),
                             "the role admin is for whole tables; for a key prefix, use read-write or read-only");
-                    parsePrefix(tablesAndPrefix[1]);
+                    checkPrefix(tablesAndPrefix[1]);
                 }
             }
         }
@@ -60,8 +56,8 @@ public final class UserSyntax {
         return grant.contains("/");
     }
 
-    /** Reads the key prefix of a grant, in which {@code %XX} stands for a byte. */
-    public static ByteString parsePrefix(String text) {
+    /** Checks the key prefix of a grant, in which {@code %XX} stands for a byte. */
+    public static void checkPrefix(String text) {
         check(
                 !text.contains("*"),
                 "a key prefix has no wildcard: write 'cart:' for all keys that begin with it, or %2A for the character '*'");
@@ -69,38 +65,6 @@ public final class UserSyntax {
                 PREFIX.matcher(text).matches(),
                 "'" + OutsideText.name(text) + "' is not a key prefix; expected at least one printable ASCII character."
                         + " Write other bytes, a space, ',' and '%' as % and two hex digits, such as %20");
-        var bytes = ByteString.newOutput(text.length());
-        int next = 0;
-        while (next < text.length()) {
-            boolean isEscape = text.charAt(next) == '%';
-            bytes.write(isEscape ? HexFormat.fromHexDigits(text, next + 1, next + 3) : text.charAt(next));
-            next += isEscape ? 3 : 1;
-        }
-        return bytes.toByteString();
-    }
-
-    /** The inverse of {@link #parsePrefix}. */
-    public static String prefixText(ByteString prefix) {
-        var text = new StringBuilder();
-        for (int i = 0; i < prefix.size(); i++) {
-            int character = Byte.toUnsignedInt(prefix.byteAt(i));
-            if (character <= ' ' || character > '~' || "%,*".indexOf(character) >= 0) {
-                text.append(String.format(Locale.ROOT, "%%%02X", character));
-            } else {
-                text.append((char) character);
-            }
-        }
-        return text.toString();
-    }
-
-    /** The grant that a denial suggests for a key: for the key up to its first colon, which usually names its application. */
-    public static String grantFor(String role, String table, ByteString key) {
-        int length = 0;
-        while (length < Math.min(key.size(), MAX_SUGGESTED_PREFIX_BYTES)
-                && (length == 0 || key.byteAt(length - 1) != ':')) {
-            length++;
-        }
-        return role + ":" + OutsideText.name(table) + (length == 0 ? "" : "/" + prefixText(key.substring(0, length)));
     }
 
     public static void checkTables(String pattern) {

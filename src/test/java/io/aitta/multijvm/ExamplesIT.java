@@ -9,6 +9,10 @@ import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.platform.config.Directories;
+import io.aitta.platform.security.Grant;
+import io.aitta.platform.security.TokenFile;
+import io.aitta.platform.security.Tokens;
+import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.redis.port.RespClient;
 import io.aitta.redis.port.SplitRedis;
 import java.io.IOException;
@@ -118,6 +122,56 @@ class ExamplesIT {
             assertThat(redis.call("SELECT", "1")).isEqualTo("OK");
             assertThat(redis.call("DBSIZE")).hasToString("0");
         }
+    }
+
+    @Test
+    void bullMqAndSidekiqShareADatabaseWithTheGrantsOfTheGuide() throws IOException {
+        needs("ruby", "-e", "require 'sidekiq'");
+        var modules = installedByNpm(Path.of("examples", "bullmq")).resolve("node_modules");
+        String admin = Tokens.create();
+        var tokens = Files.write(dir.resolve("tokens"), List.of(TokenFile.line("ops", admin, Grant.parse("admin"))));
+        var cluster = stage.cluster(Cluster.Plan.of(2).with("aitta.security.token-file=" + tokens));
+        cluster.authenticateWith(admin);
+        cluster.start();
+        var client = cluster.client(Duration.ofSeconds(30));
+        var ofBullMq = Map.of("NODE_PATH", modules.toString(), "AITTA_TOKEN", createUserOfGuide(cluster, "bullmq"));
+        var ofSidekiq = Map.of("DYNO", "sidekiq-1", "AITTA_TOKEN", createUserOfGuide(cluster, "sidekiq"));
+        try (var bullMq = jobQueue(cluster, "node", "bullmq.cjs", ofBullMq);
+                var sidekiq = jobQueue(cluster, "ruby", "sidekiq_jobs.rb", ofSidekiq)) {
+            var programs = ImmutableMap.of("BullMQ", bullMq, "Sidekiq", sidekiq);
+            programs.forEach(this::awaitMoreJobs);
+            SplitRedis.split(client, "default");
+            programs.forEach(this::awaitMoreJobs);
+            programs.values().forEach(program -> program.feed(""));
+            programs.forEach((name, program) -> assertEachJobRanOnce(name, program.result()));
+        }
+        try (var redis = new RespClient(cluster.node(1).redisAddress())) {
+            redis.call("AUTH", ofSidekiq.get("AITTA_TOKEN"));
+            assertThat(redis.call("INFO", "errorstats")).asString().doesNotContain("NOPERM");
+            assertThat(redis.call("KEYS", "*")).asString().contains("queues").doesNotContain("bull:");
+            assertThat(redis.call("GET", "bull:mail:id")).asString().startsWith("-NOPERM");
+        }
+    }
+
+    /** Creates a user with the grants that the security guide gives it, and returns its token once all nodes accept it. */
+    private static String createUserOfGuide(Cluster cluster, String name) throws IOException {
+        var command = Pattern.compile("aitta user create " + name + " (\\S+)")
+                .matcher(Files.readString(Path.of("docs", "operating", "security.md")));
+        assertThat(command.find()).as("the guide creates " + name).isTrue();
+        String token = Tokens.create();
+        cluster.client(Duration.ofSeconds(30))
+                .admin()
+                .createUser(CreateUserRequest.newBuilder()
+                        .setName(name)
+                        .addGrants(command.group(1))
+                        .setTokenHash(Tokens.hashed(token))
+                        .build());
+        for (var node : List.of(cluster.node(1), cluster.node(2))) {
+            try (var redis = new RespClient(node.redisAddress())) {
+                Await.until(name + " is known", Duration.ofSeconds(30), () -> "OK".equals(redis.call("AUTH", token)));
+            }
+        }
+        return token;
     }
 
     private static Program jobQueue(Cluster cluster, String language, String file, Map<String, String> environment) {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
+import io.aitta.api.Call;
 import io.aitta.api.ClientConnection;
 import io.aitta.api.CommandService;
 import io.aitta.api.PermissionStage;
@@ -137,12 +138,16 @@ final class GrpcAuthorizer {
             return caller == null ? "" : caller.name();
         }
 
+        Call identify(Call call) {
+            return caller == null ? call : call.by(caller);
+        }
+
         void describeIn(RequestContext context) {
             context.setClient(from, "");
             context.setUser(name());
         }
 
-        private Principal authenticatedCaller() {
+        Principal authenticatedCaller() {
             return requireNonNull(caller, "the method requires no authentication");
         }
 

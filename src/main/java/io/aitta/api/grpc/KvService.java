@@ -17,7 +17,6 @@ import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.platform.config.LimitSettings;
-import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.AppendResponse;
 import io.aitta.proto.v1.CountRequest;
@@ -290,7 +289,7 @@ record KvService(
     @Override
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request) {
         Supplier<CompletionStage<ExecuteResponse>> attempt = () -> commands.execute(request, call);
-        return commands.roleFor(request) != Role.READ_ONLY
+        return commands.mayWrite(request)
                 ? write(request.getTable(), request.getHeader(), attempt)
                 : read(request.getTable(), attempt);
     }

@@ -101,7 +101,7 @@ final class PipelineCalls {
                                 now + nanos(opened.request()),
                                 opened.call().context,
                                 Reservation.NONE,
-                                rights.name(),
+                                rights.authenticatedCaller(),
                                 System.identityHashCode(account),
                                 0,
                                 true),

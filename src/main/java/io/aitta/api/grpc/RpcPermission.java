@@ -69,12 +69,9 @@ final class RpcPermission {
         } else if (table == null) {
             caller.requireEverywhere(needed());
         } else if (request instanceof ExecuteRequest command) {
-            caller.require(commands.roleFor(command), tableOf(request));
+            commands.require(caller, command);
         } else {
             caller.require(needed(), tableOf(request));
-        }
-        if (request instanceof ExecuteRequest command && commands.isScript(command)) {
-            caller.requireScripts();
         }
     }
 

@@ -133,7 +133,7 @@ final class RpcRouter {
             rights.authenticate(stream.connection());
             rights.describeIn(context);
             context.setCancelledWhen(stream::isCancelled);
-            call = Call.of(request, settings.get(), context).by(rights.name());
+            call = rights.identify(Call.of(request, settings.get(), context));
             if (rpc.method.isClientStreaming()) {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));
             }

@@ -1,7 +1,7 @@
 package io.aitta.platform.security;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.KeyPrefixes;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.proto.v1.User;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -17,10 +17,23 @@ public interface Authorizer {
         }
 
         @Override
+        public User describe() {
+            return User.newBuilder()
+                    .setName(name())
+                    .addGrants(Role.ADMIN.word())
+                    .build();
+        }
+
+        @Override
         public void requireKnown() {}
 
         @Override
         public void require(Role role, String table, ByteString key) {}
+
+        @Override
+        public boolean has(Role role, String table, ByteString key) {
+            return true;
+        }
 
         @Override
         public KeyPrefixes keys(Role role, String table) {

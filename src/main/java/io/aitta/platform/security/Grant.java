@@ -2,6 +2,7 @@ package io.aitta.platform.security;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.UserSyntax;
+import io.aitta.common.keys.KeyPrefixes;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -12,7 +13,8 @@ import java.util.List;
  * @param keyPrefix empty for the whole table
  */
 public record Grant(Role role, String tables, ByteString keyPrefix) {
-    static final String ALL = "*";
+    /** The pattern for all tables. */
+    public static final String ALL = "*";
 
     public Grant {
         UserSyntax.checkTables(tables);
@@ -30,8 +32,8 @@ public record Grant(Role role, String tables, ByteString keyPrefix) {
         var grants = new ArrayList<Grant>();
         for (String target : (roleAndTargets.length == 1 ? ALL : roleAndTargets[1]).split(",", -1)) {
             String[] parts = target.split("/", 2);
-            grants.add(
-                    new Grant(role, parts[0], parts.length == 1 ? ByteString.EMPTY : UserSyntax.parsePrefix(parts[1])));
+            grants.add(new Grant(
+                    role, parts[0], parts.length == 1 ? ByteString.EMPTY : KeyPrefixes.parsePrefix(parts[1])));
         }
         return grants;
     }
@@ -53,7 +55,7 @@ public record Grant(Role role, String tables, ByteString keyPrefix) {
     @Override
     public String toString() {
         if (!keyPrefix.isEmpty()) {
-            return role.word() + ":" + tables + "/" + UserSyntax.prefixText(keyPrefix);
+            return role.word() + ":" + tables + "/" + KeyPrefixes.prefixText(keyPrefix);
         }
         return tables.equals(ALL) ? role.word() : role.word() + ":" + tables;
     }

@@ -1,7 +1,8 @@
 package io.aitta.platform.security;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.KeyPrefixes;
+import io.aitta.common.keys.KeyPrefixes;
+import io.aitta.proto.v1.User;
 import java.time.Duration;
 import java.util.List;
 
@@ -13,11 +14,23 @@ public interface Principal {
     /** How often the ports check the callers of idle connections and streams, to end those of revoked tokens. */
     Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
 
+    /** The permissions in a user's record, to tell what that user may do. The result does not follow later changes. */
+    static Principal of(User user) {
+        return TokenEntry.of(user);
+    }
+
     /**
      * The name of the caller. It appears in the audit log, and identifies the owner of the scripts that the caller
      * stores.
      */
     String name();
+
+    /**
+     * The caller's name and present permissions, without its credentials.
+     *
+     * @throws AccessDenied if the token is no longer valid
+     */
+    User describe();
 
     /** Checks that the token is still valid. */
     void requireKnown();
@@ -90,11 +103,9 @@ public interface Principal {
 
     /** Whether the caller has a role for a whole table. */
     default boolean has(Role role, String table) {
-        try {
-            require(role, table);
-            return true;
-        } catch (AccessDenied denied) {
-            return false;
-        }
+        return has(role, table, ByteString.EMPTY);
     }
+
+    /** Whether {@link #require(Role, String, ByteString)} would pass. */
+    boolean has(Role role, String table, ByteString key);
 }

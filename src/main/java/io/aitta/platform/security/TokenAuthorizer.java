@@ -1,9 +1,7 @@
 package io.aitta.platform.security;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.KeyPrefixes;
-import io.aitta.common.OutsideText;
-import io.aitta.common.UserSyntax;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.User;
@@ -177,26 +175,22 @@ public final class TokenAuthorizer implements Authorizer {
         }
 
         @Override
+        public User describe() {
+            return holder().describe();
+        }
+
+        @Override
+        public boolean has(Role role, String table, ByteString key) {
+            try {
+                return holder().has(role, table, key);
+            } catch (AccessDenied revoked) {
+                return false;
+            }
+        }
+
+        @Override
         public void require(Role role, String table, ByteString key) {
-            var holder = holder();
-            if (holder.may(role, table, key)) {
-                return;
-            }
-            if (table.startsWith("_")) {
-                throw denied("lacks the grant 'admin', which the system table '" + OutsideText.name(table) + "' needs");
-            }
-            if (table.equals(Grant.ALL)) {
-                throw denied("lacks the grant '" + role.word() + "' for all tables");
-            }
-            String lacksTable = "lacks the grant '" + UserSyntax.grantFor(role.word(), table, ByteString.EMPTY) + "'";
-            if (holder.keys(Role.READ_ONLY, table).isEmpty() || role == Role.ADMIN) {
-                throw denied(lacksTable);
-            }
-            if (key.isEmpty()) {
-                throw denied(lacksTable + ": this request is not limited to its key prefixes");
-            }
-            throw denied("lacks the grant '" + UserSyntax.grantFor(role.word(), table, key) + "'")
-                    .loggedAs("the token of '" + name + "' " + lacksTable + " or a prefix of the key");
+            holder().require(role, table, key);
         }
 
         @Override
@@ -206,24 +200,12 @@ public final class TokenAuthorizer implements Authorizer {
 
         @Override
         public void requireFlush(String table) {
-            require(Role.READ_WRITE, table);
-            var holder = holder();
-            if (!holder.mayFlush() && !holder.may(Role.ADMIN, table)) {
-                throw denied("may not empty the table '" + OutsideText.name(table)
-                        + "': that needs the user option --flush, or the grant '"
-                        + UserSyntax.grantFor(Role.ADMIN.word(), table, ByteString.EMPTY) + "'");
-            }
+            holder().requireFlush(table);
         }
 
         @Override
         public void requireScripts() {
-            if (!holder().mayUseScripts()) {
-                throw denied("may not use scripts: it has '" + TokenFile.NO_SCRIPTS + "'");
-            }
-        }
-
-        private AccessDenied denied(String why) {
-            return new AccessDenied(ErrorReason.PERMISSION_DENIED, "the token of '" + name + "' " + why);
+            holder().requireScripts();
         }
     }
 }

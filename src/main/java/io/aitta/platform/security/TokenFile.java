@@ -108,6 +108,6 @@ public final class TokenFile {
 
     /** The users in the file, one for each line, without their token hashes. */
     List<User> users() {
-        return holders.values().stream().map(TokenEntry::toUser).toList();
+        return holders.values().stream().map(TokenEntry::describe).toList();
     }
 }

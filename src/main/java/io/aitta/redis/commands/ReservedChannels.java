@@ -2,6 +2,7 @@ package io.aitta.redis.commands;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.NumberedDatabases;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -39,6 +40,8 @@ public final class ReservedChannels {
                             .split("\\s+"))
             .map(ByteString::copyFromUtf8)
             .collect(Collectors.toUnmodifiableSet());
+
+    private static final ByteString KEYEVENT = ByteString.copyFromUtf8("__keyevent@");
 
     private static final ByteString INVALIDATIONS_BYTES = ByteString.copyFromUtf8(INVALIDATIONS);
 
@@ -78,6 +81,27 @@ public final class ReservedChannels {
         return !table.equals("0")
                 && keyspacePrefixes(table.equals(NumberedDatabases.FIRST) ? "0" : table).stream()
                         .anyMatch(channel::startsWith);
+    }
+
+    /**
+     * What a grant for a key prefix must include so that its user may send or receive a message: the key that a keyspace
+     * notification is about, and otherwise the channel.
+     */
+    public static ByteString subjectOf(ByteString channel, ByteString payload) {
+        if (!isLikeKeyspaceChannel(channel)) {
+            return channel;
+        }
+        int afterDatabase = channel.toString(StandardCharsets.ISO_8859_1).indexOf("__:") + 3;
+        return isKeyevent(channel) ? payload : channel.substring(afterDatabase);
+    }
+
+    /** Whether the messages of a channel are about any keys or none, so that a subscriber needs no grant for its name. */
+    public static boolean isForAllSubscribers(ByteString channel) {
+        return isKeyevent(channel) || channel.equals(INVALIDATIONS_BYTES) || SENTINEL_EVENTS.contains(channel);
+    }
+
+    private static boolean isKeyevent(ByteString channel) {
+        return channel.startsWith(KEYEVENT) && isLikeKeyspaceChannel(channel);
     }
 
     /**

@@ -17,6 +17,7 @@ import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.OutsideText;
 import io.aitta.common.SlotRange;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.rows.ValueTypes;
@@ -26,6 +27,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -45,9 +47,12 @@ import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoreScriptResponse;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.DividedCommands;
+import io.aitta.redis.commands.Arguments;
 import io.aitta.redis.commands.DataCommand;
 import io.aitta.redis.commands.Keys;
 import io.aitta.redis.commands.RedisException;
+import io.aitta.redis.commands.scripts.KeyAccess;
+import io.aitta.redis.commands.scripts.ScriptCall;
 import io.aitta.redis.pubsub.Publisher;
 import io.aitta.redis.scripts.ScriptRegistry;
 import java.util.ArrayList;
@@ -80,24 +85,35 @@ public record RedisCalls(
             DataCommands.find("restorepart").orElseThrow();
 
     @Override
-    public Role roleFor(ExecuteRequest request) {
-        if (find(request)
-                .filter(command -> command.access() == DataCommand.Access.ADMIN)
-                .isPresent()) {
-            return Role.ADMIN;
+    public void require(Principal caller, ExecuteRequest request) {
+        String table = request.getTable();
+        var command = find(request).orElse(null);
+        if (command != null && command.access() == DataCommand.Access.ADMIN) {
+            caller.require(Role.ADMIN, table);
         }
-        return mayWrite(request) ? Role.READ_WRITE : Role.READ_ONLY;
-    }
-
-    private static boolean mayWrite(ExecuteRequest request) {
-        return find(request)
-                .map(command -> !command.isRead() && !command.name().equals("evalsha_ro"))
-                .orElseGet(() -> !isIndexInfo(request));
+        boolean isScript = ScriptRegistry.isEval(name(request));
+        var granted = caller.requireKeys(mayWrite(request) ? Role.READ_WRITE : Role.READ_ONLY, table);
+        var arguments = new Arguments(name(request), request.getArgumentsList());
+        if (command == null) {
+            caller.require(Role.READ_ONLY, table);
+        } else if (!granted.isAll() && arguments.hasArity(command.arity())) {
+            KeyAccess.require(
+                    command.name(),
+                    !command.isRead() && !isScript,
+                    command.keys(),
+                    arguments,
+                    (writes, key) -> caller.require(writes ? Role.READ_WRITE : Role.READ_ONLY, table, key));
+        }
+        if (isScript) {
+            caller.requireScripts();
+        }
     }
 
     @Override
-    public boolean isScript(ExecuteRequest request) {
-        return ScriptRegistry.isEval(name(request));
+    public boolean mayWrite(ExecuteRequest request) {
+        return find(request)
+                .map(command -> !command.isRead() && !command.name().equals("evalsha_ro"))
+                .orElseGet(() -> !isIndexInfo(request));
     }
 
     @Override
@@ -200,7 +216,8 @@ public record RedisCalls(
         var query = new Query.Search(
                 List.of(ByteString.copyFromUtf8(INDEX_INFO), request.getArguments(1)),
                 true,
-                checks.limits().requestBytes());
+                checks.limits().requestBytes(),
+                KeyPrefixes.ALL);
         return partitions.search(table.id(0), query, call.deadlineNanos()).thenApply(response -> {
             if (response instanceof Rejection rejection) {
                 throw ApiException.of(rejection);
@@ -217,10 +234,13 @@ public record RedisCalls(
 
     private CompletionStage<RedisCommand> resolve(DataCommand command, ExecuteRequest request, Call call) {
         if (ScriptRegistry.isEval(command.name()) && request.getArgumentsCount() > 1) {
-            return scripts.of(call.caller())
+            var readable = call.caller().keys(Role.READ_ONLY, request.getTable());
+            var writable =
+                    mayWrite(request) ? call.caller().keys(Role.READ_WRITE, request.getTable()) : KeyPrefixes.NONE;
+            return scripts.of(call.caller().name())
                     .resolve(name(request), arguments(request))
                     .thenApply(eval -> eval.toBuilder()
-                            .setScript(eval.getScript().toBuilder().setCallerMayWrite(mayWrite(request)))
+                            .setScript(ScriptCall.withGrants(eval.getScript(), readable, writable))
                             .build());
         }
         return CompletableFuture.completedFuture(command.with(arguments(request)));

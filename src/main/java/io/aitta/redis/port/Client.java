@@ -6,7 +6,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
 import io.aitta.common.PartitionId;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.Script;
@@ -184,9 +186,19 @@ public final class Client extends Recipient {
     }
 
     @Override
-    public boolean may(Role role, String anyTable) {
+    public boolean may(Role role, String anyTable, ByteString key) {
         var principal = caller;
-        return principal != null && principal.has(role, anyTable);
+        return principal != null && principal.has(role, anyTable, key);
+    }
+
+    @Override
+    public KeyPrefixes keys(Role role, String anyTable) {
+        var principal = caller;
+        try {
+            return principal == null ? KeyPrefixes.NONE : principal.keys(role, anyTable);
+        } catch (AccessDenied revoked) {
+            return KeyPrefixes.NONE;
+        }
     }
 
     /**

@@ -2,7 +2,6 @@ package io.aitta.redis.port;
 
 import com.google.common.base.Ascii;
 import io.aitta.common.NumberedDatabases;
-import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.commands.Numbers;
 import io.aitta.redis.commands.RedisException;
@@ -108,7 +107,6 @@ public final class ClientCommands {
     // ---- other clients ------------------------------------------------------------------------------------------
 
     private static Plan onAllNodes(Request request, Function<List<RedisReply>, Reply> merge) {
-        request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.ADMIN));
         return RedisQueries.plan(request, ClientCommands::respond, merge);
     }
 

@@ -52,7 +52,11 @@ public final class ConnectionCommands {
             throw wrongPassword();
         }
         if (at >= 0) {
-            Databases.choose(request, userAndTable.substring(at + 1));
+            String table = userAndTable.substring(at + 1);
+            request.services
+                    .permissions()
+                    .requireOf(caller, request, known -> CommandRights.requireVisible(known, table));
+            Databases.choose(request, table);
         }
         request.client.caller = caller;
     }

@@ -5,6 +5,8 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.Seals;
+import io.aitta.platform.security.AccessDenied;
+import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -66,7 +68,6 @@ public final class Databases {
         if (NumberedDatabases.numberOf(table) == 0 || services.routing().now().hasTable(table)) {
             return then.get();
         }
-        services.permissions().require(select, caller -> caller.require(Role.READ_WRITE, table));
         var create = CreateTableRequest.newBuilder()
                 .setName(table)
                 .setSinglePartition(true)
@@ -120,7 +121,9 @@ public final class Databases {
     }
 
     public static Plan flushAll(Request request) {
-        var tables = all(request, Role.READ_WRITE);
+        var tables = all(request, Role.READ_WRITE).stream()
+                .filter(table -> mayFlush(request.client.authenticatedCaller(), table.name()))
+                .toList();
         tables.forEach(TableRoutes::requireInService);
         for (var table : tables) {
             // The databases are flushed independently, so a rejection by one of them would come too late for the
@@ -140,5 +143,14 @@ public final class Databases {
                         .fragments().stream())
                 .toList();
         return new Plan.Keyed(fragments, replies -> Reply.OK);
+    }
+
+    private static boolean mayFlush(Principal caller, String table) {
+        try {
+            caller.requireFlush(table);
+            return true;
+        } catch (AccessDenied denied) {
+            return false;
+        }
     }
 }

@@ -19,7 +19,6 @@ public final class Monitors {
     private final Set<Client> clients = ConcurrentHashMap.newKeySet();
 
     public static Plan monitor(Request request) {
-        request.services.permissions().requireAdmin(request, request.client.table());
         request.services.monitors().clients.add(request.client);
         return Reply.OK;
     }

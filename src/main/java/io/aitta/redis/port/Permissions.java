@@ -44,7 +44,7 @@ public final class Permissions {
 
     /**
      * Closes the connection if its token is no longer valid, as Redis does for a deleted user. Also closes it if its
-     * subscriptions or its MONITOR have lost a table, whose messages would otherwise stop silently. Any thread may call this.
+     * subscriptions, its cache or its MONITOR have lost a grant, whose messages would otherwise stop silently. Any thread may call this.
      */
     public void disconnectIfRevoked(Client client, boolean isMonitor) {
         var caller = client.caller;
@@ -56,8 +56,8 @@ public final class Permissions {
             for (var removed : caller.takeRemovedGrants()) {
                 if (isMonitor && removed.role() == Role.ADMIN) {
                     caller.require(Role.ADMIN, removed.tables());
-                } else if (client.subscriptionCount() > 0 && !client.isOnSentinelPort) {
-                    caller.require(Role.READ_ONLY, removed.tables());
+                } else if ((client.subscriptionCount() > 0 || client.tracker() != null) && !client.isOnSentinelPort) {
+                    caller.require(Role.READ_ONLY, removed.tables(), removed.keyPrefix());
                 }
             }
         } catch (AccessDenied denied) {
@@ -79,40 +79,29 @@ public final class Permissions {
 
     /** @throws RedisException if the client has not authenticated, or lacks the permission for the command */
     void admit(Request request) {
-        var client = request.client;
-        Permission right = request.command.right();
-        if (right == Permission.OPEN) {
-            return;
+        if (request.command.right() != Permission.OPEN && !(isOpen() && request.client.caller != null)) {
+            require(request, caller -> CommandRights.require(caller, request));
         }
-        require(request, caller -> {
-            switch (right) {
-                case READ -> caller.require(Role.READ_ONLY, client.table);
-                case WRITE -> caller.require(Role.READ_WRITE, client.table);
-                default -> caller.requireKnown();
-            }
-            if (request.command.usesScripts()) {
-                caller.requireScripts();
-            }
-        });
     }
 
     /** @param query checks a permission of the client; throws {@link AccessDenied} if it is missing */
-    public void require(Request request, Consumer<Principal> query) {
+    private void require(Request request, Consumer<Principal> query) {
         // Read the caller once: Waiter.recheckPermissions calls this on another thread, and RESET clears the caller.
         var caller = request.client.caller;
         if (caller == null) {
             throw Errors.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
         }
+        requireOf(caller, request, query);
+    }
+
+    /** Like {@link #require}, for a caller that the request's client is about to become. */
+    void requireOf(Principal caller, Request request, Consumer<Principal> query) {
         try {
             query.accept(caller);
         } catch (AccessDenied denied) {
             audit(request.client, request.command.name(), denied);
             throw Errors.of(ApiException.of(denied));
         }
-    }
-
-    public void requireAdmin(Request request, String table) {
-        require(request, caller -> caller.require(Role.ADMIN, table));
     }
 
     public void auditChange(Request request, String detail) {

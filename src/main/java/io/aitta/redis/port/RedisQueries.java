@@ -36,17 +36,14 @@ public final class RedisQueries {
         /** The client that has sent the command; null if it is connected to another node. */
         public final @Nullable Client localCaller;
 
-        private final Subscriber caller;
+        /** What that client may read. */
+        public final Subscriber caller;
 
         private Call(Services services, RedisQuery query, @Nullable Client localCaller) {
             super(query.getArguments(0).toStringUtf8(), query.getArgumentsList());
             this.services = services;
             this.localCaller = localCaller;
             this.caller = query.getCaller();
-        }
-
-        public boolean callerMayRead(String table) {
-            return caller.getReadsAllTables() || caller.getTablesList().contains(table);
         }
     }
 

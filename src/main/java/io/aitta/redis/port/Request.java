@@ -3,11 +3,15 @@ package io.aitta.redis.port;
 import com.google.common.collect.Lists;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.Feature;
 import io.aitta.common.NumberedDatabases;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.platform.security.AccessDenied;
+import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.record.v1.Subscriber;
@@ -16,10 +20,11 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.redis.commands.Arguments;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.port.cluster.ReplicationView;
+import io.aitta.redis.port.resp.Errors;
 import io.aitta.redis.port.resp.RequestReader;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A command as received from a client. Methods throw {@link RedisException}. */
@@ -149,21 +154,46 @@ public final class Request extends Arguments {
                 .nearTo(services.node().self().value(), routing, server);
     }
 
-    /** Describes which tables the client may read now, including numbered databases that do not exist yet. */
+    /** Describes which channels the client may read now, including numbered databases that do not exist yet. */
     public Subscriber reader() {
         var reader = Subscriber.newBuilder();
-        try {
-            client.authenticatedCaller().requireEverywhere(Role.READ_ONLY);
-            reader.setReadsAllTables(true);
-        } catch (AccessDenied onlySome) {
-            Stream.concat(
-                            NumberedDatabases.TABLES.stream(),
-                            routes().tables().stream().map(TableRoutes::name))
-                    .distinct()
-                    .filter(name -> client.may(Role.READ_ONLY, name))
-                    .forEach(reader::addTables);
+        if (client.may(Role.READ_ONLY, Grant.ALL)) {
+            return reader.setReadsAllTables(true).build();
+        }
+        var tables = new LinkedHashSet<>(NumberedDatabases.TABLES);
+        routes().tables().forEach(routes -> tables.add(routes.name()));
+        for (String name : tables) {
+            for (var prefix : client.keys(Role.READ_ONLY, name).list()) {
+                if (prefix.isEmpty()) {
+                    reader.addTables(name);
+                } else {
+                    reader.addPrefixesBuilder().setTable(name).setPrefix(prefix);
+                }
+            }
         }
         return reader.build();
+    }
+
+    /**
+     * The keys of this request's table that the client may read, for a request that has been admitted. Never empty, because a
+     * replica would take no prefixes for no limit.
+     */
+    public KeyPrefixes readableKeys() {
+        try {
+            return client.authenticatedCaller().requireKeys(Role.READ_ONLY, table().name());
+        } catch (AccessDenied revoked) {
+            throw Errors.of(ApiException.of(revoked));
+        }
+    }
+
+    /** Like {@link #readableKeys}, for the primary that runs a search. A primary of release 0.5.0 would ignore the prefixes. */
+    public KeyPrefixes searchableKeys() {
+        var readable = readableKeys();
+        if (!readable.isAll()) {
+            RedisException.requireEnabled(
+                    Feature.KEY_GRANTS, tableSettings().getClusterVersion(), "a search with a key prefix");
+        }
+        return readable;
     }
 
     public TableSettings tableSettings() {

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.redis.commands.RedisException;
+import io.aitta.redis.commands.scripts.ScriptCall;
 import io.aitta.redis.port.push.Tracker;
 import io.aitta.redis.port.resp.Errors;
 import io.aitta.redis.scripts.ScriptRegistry;
@@ -77,9 +78,11 @@ public final class ScriptCommands {
 
     private static Plan evaluate(Request request, RedisCommand command) {
         var tracker = request.client.tracker();
-        var script = command.getScript().toBuilder()
-                .setCallerTracksKeys(tracker != null && tracker.mode != Tracker.Mode.BCAST && tracker.tracksNextRead())
-                .setCallerMayWrite(request.client.may(Role.READ_WRITE, request.client.table));
+        var script = ScriptCall.withGrants(
+                        command.getScript(),
+                        request.readableKeys(),
+                        request.client.keys(Role.READ_WRITE, request.client.table))
+                .setCallerTracksKeys(tracker != null && tracker.mode != Tracker.Mode.BCAST && tracker.tracksNextRead());
         return new CommandPlanner(request, command.toBuilder().setScript(script).build()).plan();
     }
 
@@ -106,7 +109,6 @@ public final class ScriptCommands {
                 } else if (request.client.isInTransaction()) {
                     throw RedisException.limit("'script|flush' is not possible within a transaction");
                 }
-                request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.READ_WRITE));
                 yield scripts.flush().thenApply(done -> Reply.OK);
             }
             case "KILL" -> throw new RedisException("NOTBUSY No scripts in execution right now.");

@@ -38,7 +38,8 @@ final class SearchTransaction {
         var query = Query.Search.transaction(
                 commands.stream().map(each -> each.from(0)).toList(),
                 exec.client.isResp3(),
-                services.limits().requestBytes());
+                services.limits().requestBytes(),
+                exec.searchableKeys());
         return new Plan.Async(() -> {
             long deadlineNanos = services.deadline();
             return services.routing().acrossSwitch(table, deadlineNanos, routes -> services.node()

@@ -43,7 +43,7 @@ public final class TimeCommand {
         var client = request.client;
         if (client.readLevel() != ReadLevel.STRONG
                 || !request.routes().hasTable(client.table())
-                || !client.may(Role.READ_ONLY, client.table())) {
+                || client.keys(Role.READ_ONLY, client.table()).isEmpty()) {
             return Optional.empty();
         }
         var table = request.routes().table(client.table());

@@ -300,6 +300,8 @@ public final class TransactionCommands {
                 handler.plan(command);
             }
             return new Plan.Async(() -> {
+                // A SELECT or AUTH that succeeded when it was tried may have failed this time.
+                command.services.permissions().admit(command);
                 var plan = handler.plan(command);
                 return plan instanceof Plan.Async async
                         ? async.work().get()

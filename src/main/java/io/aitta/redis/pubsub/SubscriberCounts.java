@@ -11,6 +11,7 @@ import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;
 import io.aitta.proto.record.v1.SubscriberChanges;
 import io.aitta.redis.commands.Glob;
+import io.aitta.redis.commands.ReservedChannels;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -118,6 +119,16 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         return count;
     }
 
+    /** Whether a subscriber may receive a message that is published in a table. */
+    public static boolean mayRead(Subscriber subscriber, String table, ByteString channel, ByteString payload) {
+        if (subscriber.getReadsAllTables() || subscriber.getTablesList().contains(table)) {
+            return true;
+        }
+        var subject = ReservedChannels.subjectOf(channel, payload);
+        return subscriber.getPrefixesList().stream()
+                .anyMatch(granted -> granted.getTable().equals(table) && subject.startsWith(granted.getPrefix()));
+    }
+
     private boolean isConnected(NodeId node) {
         return node.equals(self) || health.isConnected(node);
     }
@@ -129,12 +140,11 @@ public final class SubscriberCounts implements Broadcaster.Listener {
      * @param subscribers the number of subscriptions for each set of permissions
      */
     private record Topic(@Nullable Glob pattern, Map<Subscriber, Integer> subscribers) {
-        int readersOf(String table) {
+        int readersOf(String table, Publication message) {
             int count = 0;
             for (var same : subscribers.entrySet()) {
-                boolean mayRead = same.getKey().getReadsAllTables()
-                        || same.getKey().getTablesList().contains(table);
-                count += mayRead ? same.getValue() : 0;
+                count +=
+                        mayRead(same.getKey(), table, message.getChannel(), message.getPayload()) ? same.getValue() : 0;
             }
             return count;
         }
@@ -199,11 +209,11 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         int count(String table, Publication message) {
             var channel = topicsOf(message.getSharded() ? Subscriber.Kind.SHARD : Subscriber.Kind.CHANNEL)
                     .get(message.getChannel());
-            int count = channel == null ? 0 : channel.readersOf(table);
+            int count = channel == null ? 0 : channel.readersOf(table, message);
             if (!message.getSharded()) {
                 byte[] name = message.getChannel().toByteArray();
                 for (var pattern : topicsOf(Subscriber.Kind.PATTERN).values()) {
-                    int readers = pattern.readersOf(table);
+                    int readers = pattern.readersOf(table, message);
                     count += readers > 0 && pattern.matches(name) ? readers : 0;
                 }
             }

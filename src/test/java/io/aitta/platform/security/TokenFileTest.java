@@ -23,26 +23,26 @@ class TokenFileTest {
         Files.writeString(file, "# who may do what\n\n" + line + "\n");
         var holder = TokenFile.read(file).holderOf(Tokens.hashed(TOKEN)).orElseThrow();
         assertThat(holder.name()).isEqualTo("orders-app");
-        assertThat(holder.may(Role.READ_WRITE, "orders")).isTrue();
-        assertThat(holder.may(Role.READ_ONLY, "orders.2026")).isTrue();
-        assertThat(holder.may(Role.READ_ONLY, "orders2")).isFalse();
-        assertThat(holder.may(Role.ADMIN, "orders")).isFalse();
-        assertThat(holder.may(Role.READ_ONLY, Grant.ALL)).isFalse();
+        assertThat(holder.has(Role.READ_WRITE, "orders")).isTrue();
+        assertThat(holder.has(Role.READ_ONLY, "orders.2026")).isTrue();
+        assertThat(holder.has(Role.READ_ONLY, "orders2")).isFalse();
+        assertThat(holder.has(Role.ADMIN, "orders")).isFalse();
+        assertThat(holder.has(Role.READ_ONLY, Grant.ALL)).isFalse();
     }
 
     @Test
     void aRoleWithoutTablesAppliesToAllTables() {
         var holder = one("ops " + HASH + " admin");
-        assertThat(holder.may(Role.ADMIN, Grant.ALL)).isTrue();
-        assertThat(holder.may(Role.READ_WRITE, "any")).isTrue();
+        assertThat(holder.has(Role.ADMIN, Grant.ALL)).isTrue();
+        assertThat(holder.has(Role.READ_WRITE, "any")).isTrue();
     }
 
     @Test
     void aTokenCanHaveSeveralRoles() {
         var holder = one("app " + HASH + " read-only read-write:mine");
-        assertThat(holder.may(Role.READ_ONLY, "other")).isTrue();
-        assertThat(holder.may(Role.READ_WRITE, "other")).isFalse();
-        assertThat(holder.may(Role.READ_WRITE, "mine")).isTrue();
+        assertThat(holder.has(Role.READ_ONLY, "other")).isTrue();
+        assertThat(holder.has(Role.READ_WRITE, "other")).isFalse();
+        assertThat(holder.has(Role.READ_WRITE, "mine")).isTrue();
     }
 
     @ParameterizedTest

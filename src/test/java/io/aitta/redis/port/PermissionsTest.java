@@ -377,7 +377,7 @@ class PermissionsTest {
         client.call("SELECT", "default");
         String large = "x".repeat(SizeLimits.FIELDS_READ);
         client.call("HSET", "hash", "a", large, "b", large, "c", "own");
-        client.call("AUTH", READER);
+        client.call("AUTH", WRITER);
         for (String read : List.of("HVALS hash", "HMGET hash a b c")) {
             client.write(read + "\r\nSELECT orders\r\n");
             assertThat(((List<?>) client.reply()).get(2)).isEqualTo("own");
@@ -480,7 +480,7 @@ class PermissionsTest {
                         "user ops on ~* &* +@all", "user owner on resetchannels -@all (table=default ~* &* +@all)");
         assertThat(client.call("ACL", "DELUSER", "ann"))
                 .isEqualTo("-ERR ACL DELUSER is not supported: use 'aitta user revoke'");
-        for (String other : List.of("SETUSER", "GETUSER", "DRYRUN", "GENPASS", "CAT", "LOG", "LOAD", "SAVE")) {
+        for (String other : List.of("SETUSER", "GENPASS", "CAT", "LOG", "LOAD", "SAVE")) {
             assertThat(client.call("ACL", other)).asString().startsWith("-ERR ACL " + other + " is not supported: ");
         }
     }

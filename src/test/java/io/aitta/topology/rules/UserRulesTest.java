@@ -63,6 +63,25 @@ class UserRulesTest {
     }
 
     @Test
+    void prefixesAndTheRightToFlushWaitForClusterVersion6() {
+        assertThat(decide(create("app", "a").addGrants("read-write:t/cart:"))).startsWith("UPGRADE_NOT_FINALIZED");
+        decide(create("app", "a").addGrants("read-write:t"));
+        assertThat(decide(alter().setFlush(false))).startsWith("UPGRADE_NOT_FINALIZED");
+        decide(create("reader", "r"));
+
+        topology = topology.toBuilder().setClusterVersion(6).build();
+
+        decide(alter().addGrants("read-write:t,u/cart:"));
+        decide(alter().setName("reader").addGrants("read-write:t"));
+        decide(create("new", "n").addGrants("read-write:t"));
+        decide(create("trusted", "t").addGrants("read-write:t").setFlush(true));
+        assertThat(topology.users())
+                .filteredOn(user -> !user.getNoFlush())
+                .map(User::getName)
+                .containsExactly("app", "trusted");
+    }
+
+    @Test
     void aRotationEndsAllOlderTokensWithinItsOverlapAndExtendsNone() {
         decide(create("app", "a"));
         decide(rotate("b", 100));

@@ -3,6 +3,7 @@ package io.aitta.partition.replica.remote;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
@@ -99,7 +100,11 @@ public final class RequestCodec {
             return read.setSearch(Read.Search.newBuilder()
                     .addAllArguments(search.arguments())
                     .setResp3(search.isResp3())
-                    .setMaxReplyBytes(search.maxReplyBytes()));
+                    .setMaxReplyBytes(search.maxReplyBytes())
+                    .addAllReadable(
+                            search.readable().isAll()
+                                    ? List.of()
+                                    : search.readable().list()));
         } else if (query instanceof Query.Run run) {
             return read.setRun(run.request());
         } else if (query instanceof Query.Count count) {
@@ -127,7 +132,10 @@ public final class RequestCodec {
                 new Query.Search(
                         read.getSearch().getArgumentsList(),
                         read.getSearch().getResp3(),
-                        read.getSearch().getMaxReplyBytes());
+                        read.getSearch().getMaxReplyBytes(),
+                        read.getSearch().getReadableCount() == 0
+                                ? KeyPrefixes.ALL
+                                : KeyPrefixes.of(read.getSearch().getReadableList()));
             case RUN -> new Query.Run(read.getRun());
             case RELEASE -> new Query.Release(read.getRelease());
             case QUERY_NOT_SET -> throw new IllegalArgumentException("a request of an unknown kind");

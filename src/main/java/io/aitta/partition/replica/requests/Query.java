@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.requests;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
@@ -50,8 +51,10 @@ public sealed interface Query
      *
      * @param arguments the command's name in lower case, and its arguments
      * @param isResp3 whether the reply takes the form that Redis uses in RESP3
+     * @param readable the keys that the caller may read; not empty. The search is rejected if its index covers other keys
      */
-    record Search(List<ByteString> arguments, boolean isResp3, int maxReplyBytes) implements Query {
+    record Search(List<ByteString> arguments, boolean isResp3, int maxReplyBytes, KeyPrefixes readable)
+            implements Query {
 
         private static final ByteString EXEC = ByteString.copyFromUtf8("exec");
         private static final ByteString CURSOR = ByteString.copyFromUtf8("ft.cursor");
@@ -60,13 +63,14 @@ public sealed interface Query
          * Searches of one index that read the same snapshot. The reply is the array of their replies. The arguments are
          * "exec", and for each command the number of its words and those words.
          */
-        public static Search transaction(List<List<ByteString>> commands, boolean isResp3, int maxReplyBytes) {
+        public static Search transaction(
+                List<List<ByteString>> commands, boolean isResp3, int maxReplyBytes, KeyPrefixes readable) {
             var arguments = new ArrayList<>(List.of(EXEC));
             for (var command : commands) {
                 arguments.add(ByteString.copyFromUtf8(Integer.toString(command.size())));
                 arguments.addAll(command);
             }
-            return new Search(arguments, isResp3, maxReplyBytes);
+            return new Search(arguments, isResp3, maxReplyBytes, readable);
         }
 
         public boolean isTransaction() {
@@ -84,7 +88,7 @@ public sealed interface Query
             var parts = new ArrayList<Search>();
             for (int start = 1, end; start < arguments.size(); start = end) {
                 end = start + 1 + Integer.parseInt(arguments.get(start).toStringUtf8());
-                parts.add(new Search(arguments.subList(start + 1, end), isResp3, maxReplyBytes));
+                parts.add(new Search(arguments.subList(start + 1, end), isResp3, maxReplyBytes, readable));
             }
             return parts;
         }

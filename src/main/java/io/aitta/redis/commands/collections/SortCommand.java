@@ -118,6 +118,26 @@ public final class SortCommand implements Action {
                                 && formsKeysInOtherSlots(call, i));
     }
 
+    /** The text before the star of each BY and GET pattern, with which all keys begin that the pattern forms. */
+    public static List<ByteString> prefixesOfPatterns(Arguments call) {
+        var prefixes = new ArrayList<ByteString>();
+        for (int i = 2; call.hasAfter(i); i++) {
+            switch (call.word(i)) {
+                case "STORE" -> i++;
+                case "BY", "GET" -> {
+                    int star = call.bytes(++i)
+                            .toString(StandardCharsets.ISO_8859_1)
+                            .indexOf('*');
+                    if (star >= 0) {
+                        prefixes.add(call.bytes(i).substring(0, star));
+                    }
+                }
+                default -> {}
+            }
+        }
+        return prefixes;
+    }
+
     /** Whether a pattern has a star, and lacks the hash tag of the sorted key before the star. */
     private static boolean formsKeysInOtherSlots(Arguments call, int position) {
         String pattern = call.bytes(position).toString(StandardCharsets.ISO_8859_1);

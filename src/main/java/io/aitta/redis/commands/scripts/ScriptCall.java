@@ -2,11 +2,14 @@ package io.aitta.redis.commands.scripts;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.NeedsEvaluator;
 import io.aitta.kv.space.UsedKeys;
+import io.aitta.proto.record.v1.KeyGrants;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.RedisReply;
@@ -104,6 +107,10 @@ public final class ScriptCall {
         } else if (isReadOnlyCommand && script().getWrites()) {
             throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
         }
+        if (script().hasCallerKeys()) {
+            RedisException.requireEnabled(
+                    Feature.KEY_GRANTS, call.table().getClusterVersion(), "a script with a key prefix");
+        }
         keyCount = (int) count;
         isReadOnly = isReadOnlyCommand || hasNoWritesFlag(script());
     }
@@ -158,8 +165,39 @@ public final class ScriptCall {
         return commands.find(command);
     }
 
-    boolean isPermitted(DataCommand command) {
-        return command.isRead() || script().getCallerMayWrite();
+    /** Tells a script which keys its caller may read and write. The primary cannot look that up: only the caller's node has the token. */
+    public static Script.Builder withGrants(Script script, KeyPrefixes readable, KeyPrefixes writable) {
+        var granted = script.toBuilder().setCallerMayWrite(!writable.isEmpty());
+        if (!readable.isAll() || !(writable.isAll() || writable.isEmpty())) {
+            granted.setCallerKeys(
+                    KeyGrants.newBuilder().addAllReadable(readable.list()).addAllWritable(writable.list()));
+        }
+        return granted;
+    }
+
+    /** @throws RedisException if the caller may not send this command, which must have a valid number of arguments */
+    void requirePermitted(String name, boolean writes, Keys keys, Arguments arguments) {
+        if (writes && !script().getCallerMayWrite()) {
+            throw denied(true, ByteString.EMPTY, name);
+        }
+        if (script().hasCallerKeys()) {
+            var grants = script().getCallerKeys();
+            KeyAccess.require(name, writes, keys, arguments, (isWrite, key) -> {
+                for (var prefix : isWrite ? grants.getWritableList() : grants.getReadableList()) {
+                    if (key.startsWith(prefix)) {
+                        return;
+                    }
+                }
+                throw denied(isWrite, key, name);
+            });
+        }
+    }
+
+    private RedisException denied(boolean writes, ByteString key, String command) {
+        return new RedisException("NOPERM the token lacks the grant '"
+                + KeyPrefixes.grantFor(
+                        writes ? "read-write" : "read-only", call.table().getName(), key)
+                + "', so the script cannot run '" + command + "'");
     }
 
     /** @throws RedisException if the script may not send this command */
@@ -172,9 +210,9 @@ public final class ScriptCall {
         }
         var arguments = new Arguments(name, command.getArgumentsList());
         if (name.equals("keys") || name.equals("scan")) {
+            requirePermitted(name, false, Keys.TABLE, requireArity(arguments, name.equals("keys") ? 2 : -2));
             keys.undeclared().add(SlotRange.ALL, ByteString.EMPTY);
             var scan = new KeyScan(keys, checkLimits, maxBytes());
-            requireArity(arguments, name.equals("keys") ? 2 : -2);
             return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
         }
         var definition = find(command);
@@ -184,10 +222,8 @@ public final class ScriptCall {
         requireArity(arguments, definition.arity());
         if (isReadOnly && !definition.isRead()) {
             throw new RedisException("ERR Write commands are not allowed from read-only scripts.");
-        } else if (!isPermitted(definition)) {
-            throw new RedisException(
-                    "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
         }
+        requirePermitted(name, !definition.isRead(), definition.keys(), arguments);
         if (!definition.isRead() && keys.isReadOnly()) {
             throw new NeedsEvaluator(true);
         }

@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.redis.commands.Arguments;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.commands.Replies;
 import io.aitta.redis.lua.Limits;
@@ -241,9 +242,19 @@ final class ScriptEngine {
     private int checkPermission(LuaStack stack) {
         var name = ByteString.copyFromUtf8(Ascii.toLowerCase(stack.string(1)));
         var command = call().find(RedisCommand.newBuilder().addArguments(name).build());
-        return command == null
-                ? raise(stack, "Invalid command passed to redis.acl_check_cmd()")
-                : stack.push(call().isPermitted(command));
+        if (command == null) {
+            return raise(stack, "Invalid command passed to redis.acl_check_cmd()");
+        }
+        try {
+            var arguments = new Arguments(command.name(), commandOn(stack).getArgumentsList());
+            if (!arguments.hasArity(command.arity())) {
+                return raise(stack, "Wrong number of args for redis.acl_check_cmd()");
+            }
+            call().requirePermitted(command.name(), !command.isRead(), command.keys(), arguments);
+            return stack.push(true);
+        } catch (RedisException denied) {
+            return stack.push(false);
+        }
     }
 
     private int setProtocol(LuaStack stack) {

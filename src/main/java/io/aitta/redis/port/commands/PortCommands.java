@@ -1,7 +1,6 @@
 package io.aitta.redis.port.commands;
 
 import io.aitta.redis.DataCommands;
-import io.aitta.redis.commands.DataCommand;
 import io.aitta.redis.commands.Keys;
 import io.aitta.redis.port.ClientCommands;
 import io.aitta.redis.port.Command;
@@ -58,11 +57,6 @@ public final class PortCommands {
             if (data.mayBlock()) {
                 addExclusive(
                         data.name(), data.arity(), right, data.keys(), request -> BlockingCommands.plan(request, data));
-            } else if (data.access() == DataCommand.Access.ADMIN) {
-                add(data.name(), data.arity(), right, data.keys(), request -> {
-                    request.services.permissions().requireAdmin(request, request.client.table());
-                    return CommandPlanner.plan(request, data);
-                });
             } else {
                 add(data.name(), data.arity(), right, data.keys(), request -> CommandPlanner.plan(request, data));
             }
@@ -133,7 +127,7 @@ public final class PortCommands {
         addExclusive("select", 2, Permission.ANY_TOKEN, Keys.NONE, Databases::select);
 
         // Server.
-        add("acl", -2, Permission.ANY_TOKEN, Keys.NONE, AclCommands::acl);
+        add("acl", -2, Permission.ANY_TOKEN, Keys.NONE, request -> AclCommands.acl(request, this));
         add("cluster", -2, Permission.ANY_TOKEN, Keys.NONE, ClusterCommands::cluster);
         add("command", -1, Permission.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
         add("flushall", -1, Permission.WRITE, Keys.TABLE, Databases::flushAll);

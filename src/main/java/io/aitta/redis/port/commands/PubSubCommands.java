@@ -168,7 +168,7 @@ public final class PubSubCommands {
         var prefix = ByteString.copyFrom(pattern.prefix());
         return Replies.bulks(call.services
                 .subscriptions()
-                .names(kind, call::callerMayRead)
+                .names(kind, call.caller)
                 .filter(name -> name.startsWith(prefix))
                 .toList());
     }

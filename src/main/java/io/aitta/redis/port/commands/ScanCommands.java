@@ -6,6 +6,7 @@ import io.aitta.api.scan.AtomicKeyScan;
 import io.aitta.api.scan.SlotReader;
 import io.aitta.api.scan.TableScan;
 import io.aitta.common.KeyHash;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.ValueTypes;
@@ -23,6 +24,7 @@ import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -71,11 +73,10 @@ public final class ScanCommands {
     }
 
     /**
-     * Returns a scan of the keys that start with the pattern's literal prefix. It finds every key that exists during
+     * Returns a scan of the keys in a span. It finds every key that exists during
      * the whole scan, and may miss keys that are created or deleted meanwhile.
      */
-    private static TableScan candidates(Request request, Glob pattern, Position from) {
-        var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
+    private static TableScan candidates(Request request, KeySpan span, Position from) {
         return TableScan.ofKeys(reader(request, request.client.readLevel()), span, from.bucket(), from.after());
     }
 
@@ -87,14 +88,26 @@ public final class ScanCommands {
         var options = ScanOptions.read(request, 2, false);
         long cursor = ScanOptions.cursor(request, 1);
         String scope = request.table().id(0).encoded();
+        var readable = request.readableKeys();
+        var span = spanOf(options.pattern().orElse(Glob.ALL), readable);
+        if (span.isEmpty()) {
+            return new Plan.Async(
+                    () -> CompletableFuture.completedFuture(Reply.value(ScanOptions.reply(0, List.of()))));
+        }
         return new Plan.Async(() -> request.services
                 .cursors()
                 .find(scope, cursor, true)
-                .thenCompose(from -> scan(request, options, scope, from)));
+                .thenCompose(from -> scan(request, options, readable, candidates(request, span.get(), from), from)));
     }
 
-    private static CompletionStage<Reply> scan(Request request, ScanOptions options, String scope, Position from) {
-        var walk = candidates(request, options.pattern().orElse(Glob.ALL), from);
+    /** Where the keys are that match a pattern and that the client may read; empty if there can be none. */
+    private static Optional<KeySpan> spanOf(Glob pattern, KeyPrefixes readable) {
+        return readable.narrow(ByteString.copyFrom(pattern.prefix())).map(KeySpan::ofPrefix);
+    }
+
+    private static CompletionStage<Reply> scan(
+            Request request, ScanOptions options, KeyPrefixes readable, TableScan walk, Position from) {
+        String scope = request.table().id(0).encoded();
         var left = new AtomicInteger((int) Math.min(MAX_ROWS, options.count(DEFAULT_PAGE)));
         var matcher = options.limitedMatcher();
         var pages = new AtomicInteger();
@@ -104,7 +117,9 @@ public final class ScanCommands {
                         () -> read(request, walk, left.get()).thenAccept(rows -> {
                             left.addAndGet(-rows.size());
                             rows.stream()
-                                    .filter(row -> matcher.test(row.key()) && hasWantedType(row, options))
+                                    .filter(row -> readable.includes(row.key())
+                                            && matcher.test(row.key())
+                                            && hasWantedType(row, options))
                                     .forEach(row -> collect(request, row.key(), found));
                         }))
                 .thenApply(done -> {
@@ -175,13 +190,17 @@ public final class ScanCommands {
 
     public static Plan keys(Request request) {
         var pattern = new Glob(request.raw(1));
-        var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
+        var readable = request.readableKeys();
+        var span = spanOf(pattern, readable).orElse(null);
+        if (span == null) {
+            return new Plan.Async(() -> CompletableFuture.completedFuture(Reply.bulks(List.of())));
+        }
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
         var matcher = pattern.limitedMatcher();
         Consumer<List<Row>> visitor = rows -> {
             for (Row row : rows) {
-                if (matcher.test(row.key())) {
+                if (readable.includes(row.key()) && matcher.test(row.key())) {
                     collect(request, row.key(), found);
                     bytes.addAndGet(row.key().size());
                 }
@@ -195,9 +214,19 @@ public final class ScanCommands {
         return new Plan.Later(() -> visitOneState(request, span, visitor)
                 .thenCompose(isDone -> isDone
                         ? CompletableFuture.<Plan>completedFuture(Reply.bulks(found))
-                        : reader(request, ReadLevel.STRONG)
-                                .count(span, request.services.deadline())
-                                .thenApply(size -> withTableLocked(request, size, KEYS_ADVICE))));
+                        : keysWithTableLocked(request, pattern, span)));
+    }
+
+    private static CompletionStage<Plan> keysWithTableLocked(Request request, Glob pattern, KeySpan span) {
+        // The coordinator does not know the client's grants, and returns every key that matches.
+        if (!request.readableKeys().includes(ByteString.copyFrom(pattern.prefix()))) {
+            throw RedisException.limit(
+                    "the table is split, and written too often to read one state of all its keys: use SCAN,"
+                            + " or a pattern that begins with one of the token's key prefixes");
+        }
+        return reader(request, ReadLevel.STRONG)
+                .count(span, request.services.deadline())
+                .thenApply(size -> withTableLocked(request, size, KEYS_ADVICE));
     }
 
     public static Plan randomKey(Request request) {
@@ -224,7 +253,7 @@ public final class ScanCommands {
         KeySample(Request request) {
             this.request = request;
             deadlineNanos = request.services.deadline();
-            walk = candidates(request, Glob.ALL, new Position(firstBucket, null, 0));
+            walk = candidates(request, KeySpan.ALL, new Position(firstBucket, null, 0));
         }
 
         CompletionStage<Void> readPage() {
@@ -243,7 +272,7 @@ public final class ScanCommands {
             isComplete = keys.size() >= RANDOM_ROWS || walk.hasEnded() && hasWrapped;
             if (walk.hasEnded()) {
                 hasWrapped = true;
-                walk = candidates(request, Glob.ALL, Position.START);
+                walk = candidates(request, KeySpan.ALL, Position.START);
             }
         }
 

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.platform.security.AuditLog;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.v1.Role;
@@ -27,7 +28,7 @@ import java.util.stream.Stream;
 
 /**
  * Lets clients use this node as a Redis Sentinel. It does no monitoring and holds no elections: it reports what the
- * topology says. See {@link MasterName}. Any valid token may query it, just as any token may read the topology.
+ * topology says. See {@link MasterName}. Any valid token may query it about its own tables.
  *
  * <p>The Sentinel port and the Redis port both respond to SENTINEL. The Sentinel port lists the other nodes' Sentinel
  * ports as its fellow Sentinels, and the Redis port lists their Redis ports. So a client is never sent to a port that
@@ -75,13 +76,31 @@ public final class Sentinel {
             subscriptions.forEach(ofPort -> ofPort.deliver(
                     Subscriptions.NO_TABLE,
                     message.build(),
-                    recipient -> recipient instanceof Client client && client.isExternal == to.isExternal()));
+                    recipient -> recipient instanceof Client client
+                            && client.isExternal == to.isExternal()
+                            && isVisible(client, routing, to.name())));
         }
     }
 
     private static MasterName named(RoutingTable routing, String name) {
+        return MasterName.find(routing, name).orElseThrow(Sentinel::noSuchMaster);
+    }
+
+    private static RedisException noSuchMaster() {
+        return new RedisException("ERR No such master with that name");
+    }
+
+    /** Whether a master name exists, and the client may know of its table. */
+    private static boolean isVisible(Client client, RoutingTable routing, String name) {
         return MasterName.find(routing, name)
-                .orElseThrow(() -> new RedisException("ERR No such master with that name"));
+                .filter(found -> NumberedDatabases.TABLES.contains(found.table())
+                        || !client.keys(io.aitta.platform.security.Role.READ_ONLY, found.table())
+                                .isEmpty())
+                .isPresent();
+    }
+
+    private static Stream<String> visibleNames(Request request, RoutingTable routing) {
+        return MasterName.all(routing).filter(name -> isVisible(request.client, routing, name));
     }
 
     private static ReplicationView viewOf(Request request, RoutingTable routing, String name) {
@@ -94,8 +113,8 @@ public final class Sentinel {
     /** ROLE on the Sentinel port. */
     public static Plan role(Request request) {
         var routing = request.services.routing().now();
-        return Reply.lazy(() -> Reply.of(
-                List.of(ReplicationView.SENTINEL_MODE, MasterName.all(routing).toList())));
+        return Reply.lazy(() -> Reply.of(List.of(
+                ReplicationView.SENTINEL_MODE, visibleNames(request, routing).toList())));
     }
 
     /** The Sentinel section of INFO, which only the Sentinel port has. */
@@ -103,7 +122,7 @@ public final class Sentinel {
         var routing = request.services.routing().now();
         long sentinels = others(request, routing).count() + 1;
         var masters = new LinkedHashMap<String, Object>();
-        MasterName.all(routing).forEach(name -> {
+        visibleNames(request, routing).forEach(name -> {
             var view = viewOf(request, routing, name);
             if (view.master() != null) {
                 boolean isDown = routing.isCutOff() || mayBeGone(request, view.master());
@@ -139,7 +158,7 @@ public final class Sentinel {
                         .toList()));
             case "GET-MASTER-ADDR-BY-NAME" -> {
                 request.requireSize(3);
-                if (MasterName.find(routing, request.text(2)).isEmpty()) {
+                if (!isVisible(request.client, routing, request.text(2))) {
                     yield Reply.NIL_ARRAY;
                 }
                 var master = view(request, routing).knownMaster();
@@ -184,17 +203,20 @@ public final class Sentinel {
      */
     private static Stream<String> listed(Request request, RoutingTable routing) {
         if (!request.client.isAnonymous() || request.services.sentinel().listAllMasters()) {
-            return MasterName.all(routing);
+            return visibleNames(request, routing);
         }
         String selected = MasterName.of(request.client.table());
-        return MasterName.find(routing, selected).isPresent()
+        return isVisible(request.client, routing, selected)
                 ? Stream.of(selected)
-                : MasterName.all(routing).limit(1);
+                : visibleNames(request, routing).limit(1);
     }
 
     /** The view of the master name in the request. Throws if there is no such table, or no reachable voter. */
     private static ReplicationView view(Request request, RoutingTable routing) {
         request.requireSize(3);
+        if (!isVisible(request.client, routing, request.text(2))) {
+            throw noSuchMaster();
+        }
         String table = named(routing, request.text(2)).table();
         var view = viewOf(request, routing, request.text(2));
         if (view.master() == null) {
@@ -276,8 +298,6 @@ public final class Sentinel {
         var master = view(request, routing).knownMaster();
         var id = named(routing, request.text(2)).partitionIn(routing);
         String table = id.table();
-        services.permissions()
-                .require(request, caller -> caller.requireEverywhere(io.aitta.platform.security.Role.ADMIN));
         int partition = id.partition();
         String target = routing.table(table).replicasOf(partition).stream()
                 .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)

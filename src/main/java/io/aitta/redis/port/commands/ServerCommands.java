@@ -143,7 +143,6 @@ public final class ServerCommands {
             }
             case "RESETSTAT" -> {
                 request.requireSize(2);
-                requireNodeAdmin(request);
                 request.services.statistics().reset();
                 request.services.permissions().auditChange(request, "resetstat");
                 return Reply.OK;
@@ -204,15 +203,8 @@ public final class ServerCommands {
         return new RedisException("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + reason);
     }
 
-    private static void requireNodeAdmin(Request request) {
-        request.services
-                .permissions()
-                .require(request, caller -> caller.requireEverywhere(io.aitta.platform.security.Role.ADMIN));
-    }
-
     /** Validates a new value of a slow log setting, and returns the action that stores it as {@code aitta config set} does. */
     private static Supplier<CompletionStage<?>> slowLogChange(Request request, String name, ByteString text) {
-        requireNodeAdmin(request);
         long value =
                 Numbers.read(text).orElseThrow(() -> setFailed(name, "argument couldn't be parsed into an integer"));
         boolean isCapacity = name.equals(SLOW_CAPACITY);
@@ -233,7 +225,6 @@ public final class ServerCommands {
     private static Supplier<CompletionStage<?>> keyspaceEventsChange(Request request, String flags) {
         var services = request.services;
         String table = NumberedDatabases.settingsTableOf(services.routing().now()::hasTable, request.client.table());
-        services.permissions().requireAdmin(request, table);
         if (flags.contains("n") || flags.contains("m")) {
             throw setFailed(
                     KeyspaceEvents.SETTING, "the events 'new' (n) and 'keymiss' (m) are not supported; leave them out");

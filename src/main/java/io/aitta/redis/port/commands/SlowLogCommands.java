@@ -58,7 +58,6 @@ public final class SlowLogCommands {
     }
 
     private static Predicate<String> tables(Request request) {
-        request.services.permissions().requireAdmin(request, request.client.table());
         return table -> request.client.may(Role.ADMIN, table);
     }
 

@@ -3,6 +3,7 @@ package io.aitta.redis.port.push;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.platform.security.Role;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,8 +36,16 @@ public abstract class Recipient {
     /** The name of the table that the client has selected. */
     public abstract String table();
 
-    /** Checks a permission without an entry in the audit log. */
-    public abstract boolean may(Role role, String anyTable);
+    /** Checks a permission for a key or a channel, without an entry in the audit log. */
+    public abstract boolean may(Role role, String anyTable, ByteString key);
+
+    /** Checks a permission for a whole table, without an entry in the audit log. */
+    public final boolean may(Role role, String anyTable) {
+        return may(role, anyTable, ByteString.EMPTY);
+    }
+
+    /** The keys and channels of a table for which the client has a role; none if its token is no longer valid. */
+    public abstract KeyPrefixes keys(Role role, String anyTable);
 
     /** Whether the connection is closed. */
     public abstract boolean isGone();

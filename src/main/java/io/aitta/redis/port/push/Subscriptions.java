@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 
 /**
  * The subscriptions of this node's clients. As in Redis, channels are independent of databases. But each message has the
- * table of its publisher, and only reaches clients that may read that table.
+ * table of its publisher, and only reaches clients that may read its channel in that table.
  *
  * <p>Thread-safe, but only a client's own connection may change its subscriptions.
  */
@@ -117,7 +117,9 @@ public final class Subscriptions {
         var prefixes = ReservedChannels.keyspacePrefixes(NumberedDatabases.labelOf(table));
         var clients = Stream.of(Kind.CHANNEL, Kind.PATTERN)
                 .flatMap(kind -> ofKind(kind).values().stream())
-                .flatMap(same -> readers(table, same).stream())
+                .flatMap(Set::stream)
+                .filter(subscription ->
+                        !subscription.client.keys(Role.READ_ONLY, table).isEmpty())
                 .filter(subscription -> prefixes.stream().anyMatch(subscription::mayMatch))
                 .map(subscription -> subscription.client)
                 .distinct()
@@ -137,8 +139,8 @@ public final class Subscriptions {
         if (!message.getSharded()) {
             byte[] channel = message.getChannel().toByteArray();
             for (var ofPattern : ofKind(Kind.PATTERN).values()) {
-                if (matches(table, ofPattern, channel)) {
-                    receivers.addAll(readers(table, ofPattern));
+                if (matches(table, ofPattern, message, channel)) {
+                    receivers.addAll(readers(table, message, ofPattern));
                 }
             }
         }
@@ -151,7 +153,7 @@ public final class Subscriptions {
      * Whether the pattern of these subscriptions matches a channel. Matching holds up the delivery of all other
      * messages, so if a pattern is too slow, its subscribers are disconnected and the result is false.
      */
-    private static boolean matches(String table, Set<Subscription> ofPattern, byte[] channel) {
+    private static boolean matches(String table, Set<Subscription> ofPattern, Publication message, byte[] channel) {
         var any = Iterables.getFirst(ofPattern, null);
         try {
             return any != null
@@ -159,7 +161,7 @@ public final class Subscriptions {
                         throw new CancellationException();
                     });
         } catch (CancellationException tooSlow) {
-            readers(table, ofPattern).forEach(subscription -> subscription.client.outbox.disconnect());
+            readers(table, message, ofPattern).forEach(subscription -> subscription.client.outbox.disconnect());
             return false;
         }
     }
@@ -167,19 +169,23 @@ public final class Subscriptions {
     /** The channel or shard channel subscriptions that would get a message. Pattern subscriptions are left out. */
     public List<Subscription> toChannel(String table, Publication message) {
         var channels = ofKind(message.getSharded() ? Kind.SHARD : Kind.CHANNEL);
-        return readers(table, channels.getOrDefault(message.getChannel(), Set.of()));
+        return readers(table, message, channels.getOrDefault(message.getChannel(), Set.of()));
     }
 
-    private static List<Subscription> readers(String table, Set<Subscription> subscriptions) {
+    private static List<Subscription> readers(String table, Publication message, Set<Subscription> subscriptions) {
+        var subject = ReservedChannels.subjectOf(message.getChannel(), message.getPayload());
         var readers = new ArrayList<>(subscriptions);
-        readers.removeIf(subscription -> !table.equals(NO_TABLE) && !subscription.client.may(Role.READ_ONLY, table));
+        readers.removeIf(
+                subscription -> !table.equals(NO_TABLE) && !subscription.client.may(Role.READ_ONLY, table, subject));
         return readers;
     }
 
-    /** The channels or patterns that have at least one subscriber whose selected table the viewer may read. */
-    public Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
+    /** The channels or patterns that have at least one subscriber in whose selected table the viewer may read them. */
+    public Stream<ByteString> names(Kind kind, Subscriber viewer) {
         return ofKind(kind).entrySet().stream()
-                .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table())))
+                .filter(named -> named.getValue().stream()
+                        .anyMatch(other -> SubscriberCounts.mayRead(
+                                viewer, other.client.table(), named.getKey(), ByteString.EMPTY)))
                 .map(Map.Entry::getKey);
     }
 

@@ -111,7 +111,8 @@ public final class Tracker {
         }
         return (mode == Mode.BCAST ? tableNames : Set.of(selected))
                 .stream()
-                        .filter(table -> routing.hasTable(table) && client.may(Role.READ_ONLY, table))
+                        .filter(table -> routing.hasTable(table)
+                                && !client.keys(Role.READ_ONLY, table).isEmpty())
                         .map(routing::table)
                         .toList();
     }

@@ -348,19 +348,21 @@ public final class Tracking {
                         .forEach(tracker -> invalidateIfPermitted(tracker, key));
             }
             for (var tracker : broadcastTo) {
-                if (tracker.hasPrefixOf(key)) {
+                // Permissions.disconnectIfRevoked closes the connection of a client that has lost the grant for a
+                // cached key.
+                if (tracker.hasPrefixOf(key) && tracker.client.may(Role.READ_ONLY, feed.first.table(), key)) {
                     invalidateIfPermitted(tracker, key);
                 }
             }
         }
 
         /**
-         * Invalidates a key. If the client or its receiver may no longer read the table, both are disconnected instead,
-         * because they must neither learn of the table's changes nor keep their cache.
+         * Invalidates a key. If the client or its receiver may no longer read it, both are disconnected instead,
+         * because they must neither learn of its changes nor keep their cache.
          */
         private void invalidateIfPermitted(Tracker tracker, ByteString key) {
             String table = feed.first.table();
-            if (tracker.client.may(Role.READ_ONLY, table) && tracker.receiver.may(Role.READ_ONLY, table)) {
+            if (tracker.client.may(Role.READ_ONLY, table, key) && tracker.receiver.may(Role.READ_ONLY, table, key)) {
                 invalidate(tracker, key);
             } else {
                 tracker.client.outbox.disconnect();

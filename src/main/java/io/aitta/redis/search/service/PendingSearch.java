@@ -1,6 +1,8 @@
 package io.aitta.redis.search.service;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.PartitionId;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
@@ -11,6 +13,7 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.commands.Arguments;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.commands.Replies;
+import io.aitta.redis.search.schema.Schema;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -122,5 +125,27 @@ final class PendingSearch {
     /** Has the search routed again, because this replica has stopped or lost its rows. */
     void reroute() {
         response.complete(Optional.empty());
+    }
+
+    /**
+     * Fails this search if its index covers keys that the caller may not read. Leaving those documents out would not be enough,
+     * because scores, counts and expanded terms depend on all documents.
+     *
+     * @return whether the search has failed
+     */
+    boolean failIfDenied(Schema schema, String table) {
+        var denied = schema.prefixes().stream()
+                .filter(prefix -> !query.readable().includes(prefix))
+                .findFirst();
+        denied.ifPresent(prefix -> fail(new RedisException(
+                ErrorReason.PERMISSION_DENIED,
+                "NOPERM the token lacks the grant '" + KeyPrefixes.grantFor("read-only", table, prefix)
+                        + "', and the index covers those keys")));
+        return denied.isPresent();
+    }
+
+    /** Who may continue a cursor that this search opens: a caller with the same grants for the same partition. */
+    String cursorScope(PartitionId partition) {
+        return partition.encoded() + query.readable();
     }
 }

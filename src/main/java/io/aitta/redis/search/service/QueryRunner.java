@@ -68,7 +68,8 @@ final class QueryRunner {
 
     /** Runs FT.CURSOR, which needs no indexer. A cursor that fails is closed, so a rerouted request finds no cursor. */
     void continueCursor(PendingSearch search, PartitionId partition) {
-        Work page = budget -> searches.cursor(search.call, search.query.isResp3(), budget, partition.encoded());
+        Work page =
+                budget -> searches.cursor(search.call, search.query.isResp3(), budget, search.cursorScope(partition));
         try {
             node.queryThreads().execute(() -> run(search, partition, page, () -> false, () -> {}));
         } catch (RejectedExecutionException stopped) {
@@ -165,7 +166,7 @@ final class QueryRunner {
                 view,
                 search.query.isResp3(),
                 budget,
-                input.partition().encoded(),
+                search.cursorScope(input.partition()),
                 input::retain);
     }
 }

@@ -272,12 +272,14 @@ final class ReplicaIndexer implements IndexFollower {
 
         @Override
         public void onCurrent(Index<LuceneDocuments> index) {
+            failDenied(index);
             searches.forEach(search -> queries.start(search, replica.id(), index, view, () -> suspect(name)));
             searches.clear();
         }
 
         @Override
         public void onBehind(Index<LuceneDocuments> index) {
+            failDenied(index);
             boolean isBuilt = index.phase() == Index.Phase.BUILT;
             String reason = isBuilt
                     ? "the index lags behind the writes"
@@ -292,6 +294,11 @@ final class ReplicaIndexer implements IndexFollower {
                     search.answer(IndexInfo.ofIncomplete(index).reply(search.query.isResp3()));
                 }
             }
+        }
+
+        private void failDenied(Index<LuceneDocuments> index) {
+            searches.removeIf(search -> search.failIfDenied(
+                    index.definition().schema(), replica.id().table()));
         }
 
         @Override

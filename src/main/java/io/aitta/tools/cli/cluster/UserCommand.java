@@ -1,7 +1,10 @@
 package io.aitta.tools.cli.cluster;
 
+import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
+import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Grant;
+import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.AlterUserRequest;
@@ -18,10 +21,12 @@ import io.aitta.tools.cli.command.ExitStatus;
 import io.aitta.tools.cli.command.JsonResponse;
 import io.aitta.tools.cli.text.Durations;
 import io.aitta.tools.cli.text.Json;
+import io.aitta.tools.cli.text.Text;
 import io.aitta.tools.cli.text.TextTable;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -41,6 +46,7 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             UserCommand.CreateCommand.class,
             UserCommand.ListCommand.class,
+            UserCommand.CanCommand.class,
             UserCommand.AlterCommand.class,
             UserCommand.RotateCommand.class,
             UserCommand.RevokeCommand.class
@@ -191,6 +197,76 @@ final class UserCommand extends CommandGroup {
                             .truncatedTo(ChronoUnit.SECONDS)
                             .toString())
                     .collect(Collectors.joining(","));
+        }
+    }
+
+    @Command(
+            name = "can",
+            description = {
+                "Says whether a user may do something, and otherwise which grant it lacks.",
+                "The exit code is 0 for yes, and 1 for no. If the name has several tokens with different grants, yes means that all of them may."
+            },
+            footerHeading = "JSON: {\"allowed\",\"reason\"}",
+            footer = {
+                "  aitta user can cart write orders cart:42",
+                "  aitta user can cart flush orders",
+                "  aitta user can alice admin"
+            })
+    static final class CanCommand extends ForUser {
+        @Parameters(index = "1", paramLabel = "ACTION", description = "read, write, flush, admin or scripts.")
+        private String action;
+
+        @Parameters(
+                index = "2",
+                arity = "0..1",
+                paramLabel = "TABLE",
+                description = "The table. Without it: all tables.")
+        private String table = Grant.ALL;
+
+        @Parameters(
+                index = "3",
+                arity = "0..1",
+                paramLabel = "KEY",
+                description = "A key or a channel to read or write. Without it: all keys.")
+        private String key = "";
+
+        @Override
+        int execute() {
+            var check = check();
+            var all = admin().listUsers(ListUsersRequest.getDefaultInstance());
+            if (all.getAuthenticationOff()) {
+                throw CommandException.rejected(
+                        "authentication is off: the node has no token file, so it lets anybody do anything");
+            }
+            var users = Stream.concat(all.getTokenFileUsersList().stream(), all.getUsersList().stream())
+                    .filter(user -> user.getName().equals(name))
+                    .toList();
+            if (users.isEmpty()) {
+                throw CommandException.badInput("there is no user " + Text.quote(name) + "; see 'aitta user list'");
+            }
+            try {
+                users.stream().map(Principal::of).forEach(check);
+            } catch (AccessDenied denied) {
+                printResult(
+                        "no: " + denied.getMessage(),
+                        () -> Json.object().put("allowed", false).put("reason", denied.getMessage()));
+                return ExitStatus.NOT_FOUND;
+            }
+            return printResult("yes", () -> Json.object().put("allowed", true));
+        }
+
+        private Consumer<Principal> check() {
+            var bytes = ByteString.copyFromUtf8(key);
+            return switch (action) {
+                case "read" -> user -> user.require(Role.READ_ONLY, table, bytes);
+                case "write" -> user -> user.require(Role.READ_WRITE, table, bytes);
+                case "flush" -> user -> user.requireFlush(table);
+                case "admin" -> user -> user.require(Role.ADMIN, table);
+                case "scripts" -> Principal::requireScripts;
+                default ->
+                    throw CommandException.badInput(
+                            "ACTION is read, write, flush, admin or scripts, not " + Text.quote(action));
+            };
         }
     }
 

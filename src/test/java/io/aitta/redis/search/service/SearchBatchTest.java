@@ -3,6 +3,7 @@ package io.aitta.redis.search.service;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.redis.commands.Replies;
@@ -18,7 +19,7 @@ class SearchBatchTest {
 
     private final List<Optional<BulkReply>> responses = new ArrayList<>();
     private final List<PendingSearch> searches = SearchBatch.of(
-            Query.Search.transaction(List.of(COMMAND, COMMAND, COMMAND), false, 100),
+            Query.Search.transaction(List.of(COMMAND, COMMAND, COMMAND), false, 100, KeyPrefixes.ALL),
             500,
             0,
             TimeUnit.HOURS.toNanos(1),

@@ -24,7 +24,7 @@ class TokenCommandTest {
         String token = json.get("token").asText();
         assertThat(line)
                 .startsWith("orders-app sha256:")
-                .endsWith(" read-write:orders read-only:catalog read-only:c.*")
+                .endsWith(" read-write:orders read-only:catalog read-only:c.* no-flush")
                 .doesNotContain(token);
         var file = Files.writeString(dir.resolve("tokens"), line);
         assertThat(new TokenAuthorizer(TokenFile.read(file))

@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.platform.security.Authorizer;
 import com.google.common.primitives.Ints;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.OutsideText;
@@ -22,7 +23,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  *
  * @param deadlineNanos the deadline, on the clock of {@link System#nanoTime()}
  * @param memory accounts for results that the request collects before it responds; released when it completes
- * @param caller owns the call's scripts, and limits their keys; outside the gRPC port, a caller without any permission
+ * @param caller owns the call's scripts, limits their keys, and decides which tables a response names; by default, a
+ *     caller without any permission
  * @param connection an id shared by all calls whose writes must stay in order: see
  *     {@link PartitionAccess.Write#connection}
  * @param clientVersion the cluster version whose streams the client understands, from the metadata
@@ -39,6 +41,9 @@ public record Call(
         boolean isInStream) {
     /** How often an idle stream sends a response. Proxies close a stream that is silent, most of them after 60 s. */
     public static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(5);
+
+    /** The caller of a request whose port has no tokens, or has checked the permission and filters the response itself. */
+    public static final Principal UNRESTRICTED = Authorizer.OPEN.caller(null);
 
     private static final Principal NOBODY = Principal.of(User.getDefaultInstance());
     private static final int MAX_TIMEOUT_DIGITS = 8;

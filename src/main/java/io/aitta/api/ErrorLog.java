@@ -74,9 +74,13 @@ final class ErrorLog {
 
     /**
      * The message for an invalid request may quote any part of that request, including a value, so the log gets only the name
-     * of the invalid field or command. Other messages quote only names, where a user may have put a token by mistake.
+     * of the invalid field or command. Other messages quote only names, where a user may have put a token by mistake. A denial
+     * may quote a key, so it is left to the audit log.
      */
     private static String explanation(ApiException error) {
+        if (error.reason() == ErrorReason.PERMISSION_DENIED) {
+            return "";
+        }
         String text = error.code() != Code.INVALID_ARGUMENT
                 ? error.message()
                 : error.field().map(name -> "'" + name + "' is invalid").orElse("");

@@ -2,13 +2,10 @@ package io.aitta.api;
 
 import io.aitta.common.Names;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 
 /** The errors for requests that name a table which they cannot use. */
 public final class TableNames {
-    private static final int TABLES_SHOWN = 5;
-
     private TableNames() {}
 
     /**
@@ -22,9 +19,10 @@ public final class TableNames {
         if (topology.getEpoch() == 0) {
             return notKnownYet();
         }
-        var names = topology.getTablesList().stream().map(Table::getName).toList();
-        String hint = Names.known(names, "tables", TABLES_SHOWN);
-        return ApiException.of(ErrorReason.TABLE_NOT_FOUND, "there is no table '" + name + "'; " + hint)
+        // The message suggests no other table, because the caller may not be allowed to know its name.
+        return ApiException.of(
+                        ErrorReason.TABLE_NOT_FOUND,
+                        "there is no table '" + name + "'; 'aitta table list' shows the tables")
                 .with("table", name);
     }
 

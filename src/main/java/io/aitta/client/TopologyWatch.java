@@ -149,6 +149,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
                 .setClusterId(changes.getClusterId())
                 .addAllFormerClusterIds(changes.getFormerClusterIdsList())
                 .setClusterVersion(changes.getClusterVersion())
+                .setFiltered(changes.getFiltered())
                 .setOrchestratorNode(changes.getOrchestratorNode())
                 .setBalancingPaused(changes.getBalancingPaused())
                 .addAllNodes(nodes.values())

@@ -109,8 +109,15 @@ final class ApiMarkdown {
         var access = ProtoOptions.get(method, OptionsProto.access);
         String table = "the table in `" + access.getTable() + "`";
         String scope = " for " + (access.getTable().isEmpty() ? "all tables" : table);
+        scope = access.getByKey() ? " for the request's keys in " + table : scope;
+        scope += !access.getFlush()
+                ? ""
+                : ", and the right to flush" + (access.getByKey() ? " unless the keys share a prefix or a hash tag" : "");
+        String orAll = access.getTable().isEmpty() ? "" : ", or for all tables if that field is empty";
         return switch (access.getRole()) {
-            case ROLE_ANY_TOKEN -> access.getTable().isEmpty() ? "any token" : "any token with access to " + table;
+            case ROLE_ANY_TOKEN ->
+                access.getTable().isEmpty() ? "any token" : "`read-only` for some keys of " + table + orAll;
+            case ROLE_MONITOR -> "`read-only`" + scope + orAll;
             case ROLE_READ_ONLY -> "`read-only`" + scope;
             case ROLE_READ_WRITE -> "`read-write`" + scope;
             default -> "`admin`" + scope;

@@ -139,7 +139,7 @@ record AdminService(
 
     @Override
     public CompletionStage<ListTablesResponse> listTables(ListTablesRequest request) {
-        return tables.listTables(request);
+        return tables.listTables(request).thenApply(visible()::filter);
     }
 
     @Override
@@ -149,7 +149,7 @@ record AdminService(
 
     @Override
     public CompletionStage<ListNodesResponse> listNodes(ListNodesRequest request) {
-        return nodes.listNodes(request);
+        return nodes.listNodes(request).thenApply(visible()::filter);
     }
 
     @Override
@@ -159,7 +159,7 @@ record AdminService(
 
     @Override
     public CompletionStage<Topology> getTopology(GetTopologyRequest request) {
-        return topology.getTopology(request);
+        return topology.getTopology(request).thenApply(visible()::filter);
     }
 
     @Override
@@ -169,7 +169,7 @@ record AdminService(
 
     @Override
     public Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request) {
-        return topologyWatch.watchTopology(request);
+        return topologyWatch.watchTopology(request, visible()::filter);
     }
 
     @Override
@@ -254,7 +254,7 @@ record AdminService(
 
     @Override
     public CompletionStage<ListMigrationsResponse> listMigrations(ListMigrationsRequest request) {
-        return replicas.listMigrations(request, call);
+        return replicas.listMigrations(request, call).thenApply(visible()::filter);
     }
 
     @Override
@@ -361,7 +361,7 @@ record AdminService(
 
     @Override
     public CompletionStage<GetInfoResponse> getInfo(GetInfoRequest request) {
-        return info.getInfo(request, call);
+        return info.getInfo(request, call).thenApply(visible()::filter);
     }
 
     @Override
@@ -387,5 +387,9 @@ record AdminService(
     @Override
     public CompletionStage<CompareReplicasResponse> compareReplicas(CompareReplicasRequest request) {
         return comparison.compareReplicas(request, call);
+    }
+
+    private VisibleTables visible() {
+        return new VisibleTables(call.caller());
     }
 }

@@ -32,6 +32,7 @@ public final class TopologyDiff {
                 .setClusterId(now.getClusterId())
                 .addAllFormerClusterIds(now.getFormerClusterIdsList())
                 .setClusterVersion(now.getClusterVersion())
+                .setFiltered(now.getFiltered())
                 .setOrchestratorNode(now.getOrchestratorNode())
                 .setBalancingPaused(now.getBalancingPaused());
         Map<String, Node> nodes = by(base.getNodesList(), Node::getId);

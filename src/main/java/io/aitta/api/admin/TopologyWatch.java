@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import java.util.function.UnaryOperator;
 import io.aitta.api.TopologySource;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.WatchTopologyRequest;
@@ -36,10 +37,15 @@ final class TopologyWatch {
         this.topology = topology;
     }
 
-    Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request) {
-        var topologies = Source.<Topology>queue(1, OverflowStrategy.dropHead()).mapMaterializedValue(this::feed);
-        return (request.getDifferences() ? topologies.keepAlive(idleInterval, () -> IDLE) : topologies)
-                .statefulMapConcat(changesAbove(request.getKnownEpoch(), request.getDifferences()));
+    /**
+     * @param visible reduces a topology to the part that the client may see. An idle stream applies it again, because
+     *     grants can change without a new topology
+     */
+    Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request, UnaryOperator<Topology> visible) {
+        return Source.<Topology>queue(1, OverflowStrategy.dropHead())
+                .mapMaterializedValue(this::feed)
+                .keepAlive(idleInterval, () -> IDLE)
+                .statefulMapConcat(changesAbove(request.getKnownEpoch(), request.getDifferences(), visible));
     }
 
     private NotUsed feed(SourceQueueWithComplete<Topology> queue) {
@@ -58,29 +64,38 @@ final class TopologyWatch {
      * Creates the stream stage that drops duplicate and outdated topologies, and converts the rest to differences if
      * the client wants them. Duplicates occur when an update races with the initial topology.
      */
-    private Creator<Function<Topology, Iterable<Topology>>> changesAbove(long knownEpoch, boolean differences) {
+    private Creator<Function<Topology, Iterable<Topology>>> changesAbove(
+            long knownEpoch, boolean differences, UnaryOperator<Topology> visible) {
         return () -> {
             var sent = new Object() {
                 Optional<Topology> last = Optional.empty();
             };
-            return next -> {
-                if (next == IDLE) {
-                    return sent.last.map(last -> changes(last, last)).stream().toList();
-                }
+            return offered -> {
+                Topology whole = offered == IDLE ? topology.current() : offered;
+                Topology next = visible.apply(whole);
                 boolean isNews = sent.last
                         .map(last -> next.getEpoch() >= last.getEpoch() && !next.equals(last))
                         .orElse(knownEpoch == 0 || next.getEpoch() > knownEpoch);
                 if (!isNews) {
-                    return List.of();
+                    return sent.last
+                            .filter(last -> offered == IDLE && differences)
+                            .map(last -> changes(last, last, next == whole))
+                            .stream()
+                            .toList();
                 }
-                Topology message = differences && sent.last.isPresent() ? changes(sent.last.get(), next) : next;
+                Topology message =
+                        differences && sent.last.isPresent() ? changes(sent.last.get(), next, next == whole) : next;
                 sent.last = Optional.of(next);
                 return List.of(message);
             };
         };
     }
 
-    private Topology changes(Topology base, Topology now) {
+    /** @param isShared whether other watchers have the same topologies */
+    private Topology changes(Topology base, Topology now, boolean isShared) {
+        if (!isShared) {
+            return TopologyDiff.between(base, now);
+        }
         Difference known = lastDifference;
         if (known == null || known.base() != base || known.now() != now) {
             known = new Difference(base, now, TopologyDiff.between(base, now));

@@ -177,13 +177,22 @@ final class GrpcAuthorizer {
          * Checks the permission for a request and its quotas.
          *
          * @param needed the permission that the request's method needs; each call of a streaming session has its own
+         * @return the request to execute: see {@link RpcPermission#narrowed}
          * @throws ApiException if the caller lacks the permission, or the quota is exhausted
          */
-        void admit(RpcPermission needed, Message request) {
-            if (access != Authorizer.OPEN || !quotas.isEmpty()) {
-                require(needed, request);
-                takeQuota(name(), needed, request);
+        Message admit(RpcPermission needed, Message request) {
+            if (access == Authorizer.OPEN && quotas.isEmpty()) {
+                return request;
             }
+            Message narrowed;
+            try {
+                narrowed = caller == null ? request : needed.narrowed(caller, request);
+            } catch (AccessDenied revoked) {
+                throw rejected(name(), from, needed.name(), revoked);
+            }
+            require(needed, narrowed);
+            takeQuota(name(), needed, narrowed);
+            return narrowed;
         }
 
         private void require(RpcPermission needed, Message request) {

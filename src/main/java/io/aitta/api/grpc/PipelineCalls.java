@@ -127,8 +127,7 @@ final class PipelineCalls {
                     "request",
                     "the call has no request, or one that this node does not know");
         }
-        var request = (Message) message.getField(method.request);
-        rights.admit(method.rpc.permission, request);
+        Message request = rights.admit(method.rpc.permission, (Message) message.getField(method.request));
         call.context().setTable(method.rpc.tableOf(request));
         call.context().addBytes(request.getSerializedSize());
         var memory = account.reserve();

@@ -283,19 +283,20 @@ final class RpcRouter {
                         reply -> GrpcMarshalling.marshal(reply, MessageSerializer.INSTANCE, writer, system, TRAILERS));
     }
 
-    /** Checks the permission, the quotas and the deadline of a decoded request. */
-    private static void admit(Rpc rpc, Message message, GrpcAuthorizer.CallerPermissions rights, Call call) {
+    /** Checks the permission, the quotas and the deadline of a decoded request, and returns the request to execute. */
+    private static Message admit(Rpc rpc, Message message, GrpcAuthorizer.CallerPermissions rights, Call call) {
         call.context().setTable(rpc.tableOf(message));
         call.context().addBytes(message.getSerializedSize());
-        rights.admit(rpc.permission, message);
+        Message admitted = rights.admit(rpc.permission, message);
         call.requireNotExpired();
+        return admitted;
     }
 
     /** Checks and executes a request, and charges its response to the memory budget before the caller encodes it. */
     private CompletionStage<Message> serveUnary(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
-        admit(rpc, message, rights, call);
-        return rights.audited(message, () -> rpc.callUnary(message, call)).thenApply(reply -> {
+        Message admitted = admit(rpc, message, rights, call);
+        return rights.audited(admitted, () -> rpc.callUnary(admitted, call)).thenApply(reply -> {
             call.memory().close();
             if (!stream.sending(reply.getSerializedSize())) {
                 throw connectionClosed();
@@ -330,11 +331,11 @@ final class RpcRouter {
      */
     private HttpResponse serveStream(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
-        admit(rpc, message, rights, call);
+        Message admitted = admit(rpc, message, rights, call);
         // The decoded request stays in memory as long as the stream is open, so its charge moves to the stream.
         stream.memory().add(STREAM_BYTES + call.memory().bytes());
         return streamingResponse(
-                Source.lazySource(() -> admitAndCall(rpc, message, rights, call.chargedTo(stream.memory())))
+                Source.lazySource(() -> admitAndCall(rpc, admitted, rights, call.chargedTo(stream.memory())))
                         .mapMaterializedValue(started -> NotUsed.getInstance()),
                 stream);
     }

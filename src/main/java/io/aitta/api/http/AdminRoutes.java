@@ -22,8 +22,8 @@ public final class AdminRoutes implements ManagementRouteProvider, Extension {
     /** On each request that the guard has admitted: the memory account of its connection. */
     static final AttributeKey<Account> ACCOUNT = AttributeKey.create("account", Account.class);
 
-    /** On each request that the guard has admitted: the name of its caller. */
-    static final AttributeKey<String> USER = AttributeKey.create("user", String.class);
+    /** On each request that the guard has admitted: its caller. */
+    static final AttributeKey<HttpGuard.Verdict> VERDICT = AttributeKey.create("verdict", HttpGuard.Verdict.class);
 
     /** On each response of the API: the details for the audit log. */
     static final AttributeKey<ApiServer.Responded> RESPONDED =

@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import io.aitta.api.grpc.RpcPermission;
 import com.google.api.AnnotationsProto;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
@@ -26,7 +27,7 @@ import java.util.stream.Stream;
  * JSON body (POST, PUT). Routes for a key carry a raw value instead, see {@link KeyCodec}.
  *
  * @param path below {@code /aitta/v1}, such as {@code /nodes/{node}/drain}; names in braces are fields of the request
- * @param need the permission that the caller needs
+ * @param need the kind of permission that the caller needs
  * @param table the name of the request field that holds the table on which the caller needs the permission; empty if
  *     there is no such field
  */
@@ -35,6 +36,7 @@ public record ApiRoute(
         Method method,
         String path,
         HttpGuard.RequiredPermission need,
+        RpcPermission permission,
         String table,
         Calls calls) {
     private static final Pattern VARIABLE = Pattern.compile("\\{([a-z_]+)}");
@@ -99,7 +101,7 @@ public record ApiRoute(
                 };
         var need =
                 switch (access.getRole()) {
-                    case ROLE_ANY_TOKEN -> HttpGuard.RequiredPermission.READ;
+                    case ROLE_ANY_TOKEN, ROLE_MONITOR -> HttpGuard.RequiredPermission.READ;
                     case ROLE_READ_ONLY -> HttpGuard.RequiredPermission.READ_DATA;
                     case ROLE_READ_WRITE -> HttpGuard.RequiredPermission.WRITE_DATA;
                     default -> HttpGuard.RequiredPermission.READ_AS_ADMIN;
@@ -111,6 +113,7 @@ public record ApiRoute(
                 method == Method.GET || need == HttpGuard.RequiredPermission.WRITE_DATA
                         ? need
                         : HttpGuard.RequiredPermission.CHANGE,
+                new RpcPermission(rpc),
                 access.getTable(),
                 calls);
     }
@@ -133,8 +136,11 @@ public record ApiRoute(
         return rpc.getOutputType();
     }
 
+    /** @throws io.aitta.platform.security.AccessDenied if the caller lacks the permission for the request */
     CompletionStage<? extends Message> respond(Message request, Call call) {
-        return calls.call(rpc, request, call);
+        Message narrowed = permission.narrowed(call.caller(), request);
+        permission.require(call.caller(), narrowed);
+        return calls.call(rpc, narrowed, call);
     }
 
     /** Whether the route belongs to the {@code Kv} service, and not to administration. */

@@ -1,5 +1,8 @@
 package io.aitta.api.http;
 
+import java.util.function.Consumer;
+import io.aitta.platform.security.Principal;
+import io.aitta.platform.security.AccessDenied;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.base.CharMatcher;
@@ -99,8 +102,13 @@ final class ApiServer {
      *
      * @param parsed the request; empty if it could not be read or there was none
      * @param outcome {@code done}, or the reason for the error
+     * @param denial present if the request has passed the guard, but its caller lacks a grant for its keys or its body
      */
-    record Responded(HttpResponse response, Optional<Message> parsed, String outcome) {}
+    record Responded(HttpResponse response, Optional<Message> parsed, String outcome, Optional<AccessDenied> denial) {
+        Responded(HttpResponse response, Optional<Message> parsed, String outcome) {
+            this(response, parsed, outcome, Optional.empty());
+        }
+    }
 
     private record Found(ApiRoute route, List<ByteString> variables) {
         ByteString variable(String name) {
@@ -133,19 +141,30 @@ final class ApiServer {
         return path.equals(PREFIX) || path.startsWith(PREFIX + "/");
     }
 
-    /** The permission that a request requires. Requests that match no route require read permission. */
+    /** The permission that a request requires. Requests that match no route require any token. */
     RequestedAction wanted(HttpRequest request) {
         return routeOf(request)
-                .map(found -> new RequestedAction(found.route.need(), found.route.name(), table(found, request)))
+                .map(found -> new RequestedAction(found.route.need(), found.route.name(), beforeBody(found, request)))
                 .orElseGet(() -> new RequestedAction(
-                        RequiredPermission.READ, request.getUri().path(), Optional.empty()));
+                        RequiredPermission.READ, request.getUri().path(), Principal::requireKnown));
     }
 
-    private static Optional<String> table(Found found, HttpRequest request) {
+    private static Consumer<Principal> beforeBody(Found found, HttpRequest request) {
         String field = found.route.table();
-        return found.route.variables().contains(field)
-                ? Optional.of(found.variable(field).toStringUtf8())
-                : request.getUri().query().get(field).filter(name -> !name.isEmpty());
+        boolean isInPath = found.route.variables().contains(field);
+        if (!isInPath && !field.isEmpty() && found.route.method() != ApiRoute.Method.GET) {
+            // The table is in the body.
+            return Principal::requireKnown;
+        }
+        String table = isInPath
+                ? found.variable(field).toStringUtf8()
+                : field.isEmpty() ? "" : request.getUri().query().getOrElse(field, "");
+        return caller -> found.route.permission().requireTable(caller, table);
+    }
+
+    private static Call byCaller(Call call, HttpRequest request) {
+        return call.by(
+                request.getAttribute(AdminRoutes.VERDICT).orElseThrow().caller());
     }
 
     /**
@@ -188,7 +207,7 @@ final class ApiServer {
                 .thenApply(body ->
                         RequestReader.read(found.route, found.texts(), parameters(request), body.toStringUtf8()))
                 .thenCompose(message -> CompletableFuture.completedFuture(message)
-                        .thenCompose(parsed -> found.route.respond(parsed, Call.ofOtherPort(deadlineNanos(timeout))))
+                        .thenCompose(parsed -> found.route.respond(parsed, byCaller(Call.ofOtherPort(deadlineNanos(timeout)), request)))
                         .thenApply(reply -> done(Optional.of(message), json(reply)))
                         .exceptionally(failure -> failed(Optional.of(message), failure)))
                 .exceptionally(failure -> failed(Optional.empty(), failure));
@@ -230,7 +249,7 @@ final class ApiServer {
                 .thenApply(body -> withIdempotencyKey(codec.request(body, memory), request))
                 .thenCompose(message -> {
                     context.addBytes(message.getSerializedSize());
-                    return found.route.respond(message, new Call(deadlineNanos(timeout), context));
+                    return found.route.respond(message, byCaller(new Call(deadlineNanos(timeout), context), request));
                 })
                 .thenApply(result -> {
                     context.addBytes(result.getSerializedSize());
@@ -251,7 +270,7 @@ final class ApiServer {
                         upload.close();
                         ApiException error = toApiException(failure);
                         recorder.failed(context, error);
-                        return failed(Optional.empty(), error);
+                        return failed(Optional.empty(), cause(failure) instanceof AccessDenied ? failure : error);
                     }
                     recorder.done(context);
                     return new Responded(response, Optional.empty(), "done");
@@ -282,7 +301,8 @@ final class ApiServer {
         var context = new RequestContext(operations.get(found.route.name()), RequestIds.of(request), System.nanoTime());
         context.setTable(found.variable("table").toStringUtf8());
         context.setClient(AuditLog.from(request), "");
-        request.getAttribute(AdminRoutes.USER)
+        request.getAttribute(AdminRoutes.VERDICT)
+                .map(HttpGuard.Verdict::who)
                 .filter(user -> !user.equals(HttpGuard.UNKNOWN_CALLER))
                 .ifPresent(context::setUser);
         return context;
@@ -294,7 +314,8 @@ final class ApiServer {
 
     private Responded failed(Optional<Message> parsed, Throwable failure) {
         var error = toApiException(failure);
-        return new Responded(response(error), parsed, error.reason().name());
+        var denial = cause(failure) instanceof AccessDenied denied ? denied : null;
+        return new Responded(response(error), parsed, error.reason().name(), Optional.ofNullable(denial));
     }
 
     private static boolean isForDocument(HttpRequest request) {
@@ -380,13 +401,18 @@ final class ApiServer {
         return Duration.ofMillis(Integer.parseInt(timeouts.get(0)));
     }
 
-    private ApiException toApiException(Throwable failure) {
+    private static Throwable cause(Throwable failure) {
         Throwable cause = failure;
         while (cause instanceof CompletionException && cause.getCause() != null) {
             cause = cause.getCause();
         }
-        if (cause instanceof ApiException error) {
-            return error;
+        return cause;
+    }
+
+    private ApiException toApiException(Throwable failure) {
+        Throwable cause = cause(failure);
+        if (cause instanceof ApiException || cause instanceof AccessDenied) {
+            return ApiException.of(cause);
         }
         LOG.error("a request to the HTTP port failed with an unexpected error", cause);
         return ApiException.of(ErrorReason.INTERNAL, "this node failed to handle the request; its log tells why");

@@ -1,5 +1,8 @@
 package io.aitta.api.http;
 
+import java.util.function.Consumer;
+import io.aitta.platform.security.Principal;
+import io.aitta.api.Call;
 import io.aitta.api.ApiException;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -10,7 +13,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * it. Thread-safe; never blocks.
  */
 public interface HttpGuard {
-    /** The permission that a request needs. */
+    /** The kind of permission that a request needs. */
     enum RequiredPermission {
         /** No permission: health checks, and pages without data. */
         NOTHING,
@@ -20,7 +23,7 @@ public interface HttpGuard {
         READ_DATA,
         /** Write and delete keys of a table. */
         WRITE_DATA,
-        /** Read data that may reveal parts of keys from any table. Requires the admin role for all tables. */
+        /** Read data that only administrators may see, such as users or parts of keys. */
         READ_AS_ADMIN,
         /** Change the cluster, or this node. */
         CHANGE
@@ -31,9 +34,10 @@ public interface HttpGuard {
      *
      * @param action the action's name in the audit log, such as {@code DrainNode}; the URL path if the request matches
      *     no API operation
-     * @param table the table that the request is about; empty if there is none
+     * @param permission throws {@link io.aitta.platform.security.AccessDenied} if the request line shows that a caller
+     *     lacks a grant. {@link ApiServer} checks the keys and the body later
      */
-    record RequestedAction(RequiredPermission need, String action, Optional<String> table) {}
+    record RequestedAction(RequiredPermission need, String action, Consumer<Principal> permission) {}
 
     /**
      * The authorization decision for a request.
@@ -41,11 +45,13 @@ public interface HttpGuard {
      * @param who the caller's name for the audit log, or {@link #UNKNOWN_CALLER} if the caller was not identified
      * @param rejection UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty if the request is allowed
      * @param recheck returns the rejection that the same request would get now; must be cheap
+     * @param caller whose grants apply to the rest of the request
      */
-    record Verdict(String who, Optional<ApiException> rejection, Supplier<Optional<ApiException>> recheck) {
-        /** A decision that never changes. */
+    record Verdict(
+            String who, Optional<ApiException> rejection, Supplier<Optional<ApiException>> recheck, Principal caller) {
+        /** A decision that never changes, and that does not depend on grants. */
         public Verdict(String who, Optional<ApiException> rejection) {
-            this(who, rejection, () -> rejection);
+            this(who, rejection, () -> rejection, Call.UNRESTRICTED);
         }
 
         static Verdict admitted(String who) {

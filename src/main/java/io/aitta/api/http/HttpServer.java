@@ -1,5 +1,7 @@
 package io.aitta.api.http;
 
+import io.aitta.platform.security.AccessDenied;
+import io.aitta.platform.security.Role;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestRecorder;
@@ -142,10 +144,14 @@ public final class HttpServer {
             // blocked.
             var reply = routes.apply(bodies.guard(request)
                             .addAttribute(AdminRoutes.ACCOUNT, connection.account())
-                            .addAttribute(AdminRoutes.USER, verdict.who()))
+                            .addAttribute(AdminRoutes.VERDICT, verdict))
                     .thenApplyAsync(HttpServer::responded, system.executionContext());
             return reply.thenApply(responded -> {
-                if (wanted.need() == RequiredPermission.CHANGE) {
+                if (responded.denial().isPresent()) {
+                    AccessDenied denied = responded.denial().get();
+                    services.audit()
+                            .rejected(verdict.who(), from, action(wanted), denied.reason().name(), denied.logged());
+                } else if (wanted.need() == RequiredPermission.CHANGE) {
                     services.audit()
                             .requested(
                                     verdict.who(),
@@ -191,7 +197,7 @@ public final class HttpServer {
         var verdict = guard.judge(request, wanted);
         return verdict.rejection().isPresent() || !SAME_ORIGIN_ONLY.contains(wanted.need())
                 ? verdict
-                : new Verdict(verdict.who(), fromAnotherSite(request), verdict.recheck());
+                : new Verdict(verdict.who(), fromAnotherSite(request), verdict.recheck(), verdict.caller());
     }
 
     private static RequestedAction wanted(HttpRequest request, ApiServer api) {
@@ -204,7 +210,9 @@ public final class HttpServer {
         boolean isOpen = OPEN.contains(path) || path.startsWith(OPEN_BELOW);
         RequiredPermission need =
                 !isRead ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
-        return new RequestedAction(need, path, Optional.empty());
+        // Metrics name all tables, and so may the routes of an application that embeds the node.
+        return new RequestedAction(
+                need, path, caller -> caller.requireEverywhere(isRead ? Role.READ_ONLY : Role.ADMIN));
     }
 
     /**

@@ -4,7 +4,6 @@ import io.aitta.api.ApiException;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.Principal;
-import io.aitta.platform.security.Role;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;
@@ -13,15 +12,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules for a cluster with tokens:
- *
- * <ul>
- *   <li>Administrative changes, and data with keys of all tables, need the role admin for all tables.
- *   <li>Writing a key needs the role read-write for its table.
- *   <li>Other requests need the role read-only for the table that they name. Reading data without naming a table needs
- *       this role for all tables.
- *   <li>The state of the cluster needs any valid token. If the port listens only on loopback, it can be read without one.
- * </ul>
+ * The guard of a cluster with tokens. It identifies the caller, whose grants then decide as they do on the gRPC port. If
+ * the port listens only on loopback, the state of the cluster can be read without a token.
  *
  * <p>The token comes as {@code Bearer}, or as the password of {@code Basic}, which browsers can send.
  */
@@ -55,44 +47,30 @@ public final class TokenGuard implements HttpGuard {
 
     @Override
     public Verdict judge(HttpRequest request, RequestedAction wanted) {
-        if (wanted.need() == RequiredPermission.NOTHING
-                || wanted.need() == RequiredPermission.READ
-                        && loopbackGuard
-                                .filter(guard ->
-                                        guard.judge(request, wanted).rejection().isEmpty())
-                                .isPresent()) {
+        if (wanted.need() == RequiredPermission.NOTHING) {
             return Verdict.admitted(UNKNOWN_CALLER);
         }
         try {
             Principal caller = access.caller(authorization(request));
-            return new Verdict(caller.name(), rejection(caller, wanted), () -> rejection(caller, wanted));
+            return new Verdict(caller.name(), rejection(caller, wanted), () -> rejection(caller, wanted), caller);
         } catch (AccessDenied denied) {
-            return Verdict.rejected(UNKNOWN_CALLER, ApiException.of(denied));
+            boolean isOpen = wanted.need() == RequiredPermission.READ
+                    && loopbackGuard
+                            .filter(guard ->
+                                    guard.judge(request, wanted).rejection().isEmpty())
+                            .isPresent();
+            return isOpen
+                    ? Verdict.admitted(UNKNOWN_CALLER)
+                    : Verdict.rejected(UNKNOWN_CALLER, ApiException.of(denied));
         }
     }
 
     private static Optional<ApiException> rejection(Principal caller, RequestedAction wanted) {
         try {
-            require(caller, wanted);
+            wanted.permission().accept(caller);
             return Optional.empty();
         } catch (AccessDenied denied) {
             return Optional.of(ApiException.of(denied));
-        }
-    }
-
-    private static void require(Principal caller, RequestedAction wanted) {
-        if (wanted.need() == RequiredPermission.READ_AS_ADMIN || wanted.need() == RequiredPermission.CHANGE) {
-            caller.requireEverywhere(Role.ADMIN);
-        } else if (wanted.need() == RequiredPermission.WRITE_DATA) {
-            caller.require(Role.READ_WRITE, wanted.table().orElseThrow());
-        } else if (wanted.table().isPresent() && wanted.need() == RequiredPermission.READ) {
-            caller.requireDescribe(wanted.table().get());
-        } else if (wanted.table().isPresent()) {
-            caller.require(Role.READ_ONLY, wanted.table().get());
-        } else if (wanted.need() == RequiredPermission.READ_DATA) {
-            caller.requireEverywhere(Role.READ_ONLY);
-        } else {
-            caller.requireKnown();
         }
     }
 

@@ -19,11 +19,14 @@ public record LockKeys(String table, ByteString key) {
     /** The assumed maximum clock skew between two primaries. After a failover, a key can expire this much too early. */
     private static final long MAX_CLOCK_SKEW_MILLIS = 10_000;
 
-    /** The key of the queue. It has the slot of the lock's key, unless that key has a '}' but no hash tag. */
+    /**
+     * The key of the queue. It begins with the lock's key, so a grant for a key prefix covers both keys or neither. It has
+     * the slot of the lock's key, unless that key has a brace but no hash tag.
+     */
     ByteString queueKey() {
         return KeyHash.tagOf(key.toByteArray()).isPresent()
                 ? key.concat(ByteString.copyFromUtf8(":lock-queue"))
-                : ByteString.copyFromUtf8("{").concat(key).concat(ByteString.copyFromUtf8("}.lock-queue"));
+                : key.concat(ByteString.copyFromUtf8("{")).concat(key).concat(ByteString.copyFromUtf8("}.lock-queue"));
     }
 
     static ByteString textOf(Claim claim) {

@@ -73,4 +73,22 @@ public record KeySpan(ByteString from, ByteString to) {
         next[last]++;
         return ByteString.copyFrom(next);
     }
+
+    /** The longest prefix of all keys that the range can contain. */
+    public ByteString commonPrefix() {
+        int length = 0;
+        while (length < Math.min(from.size(), to.size()) && from.byteAt(length) == to.byteAt(length)) {
+            length++;
+        }
+        // An excluded end need not have the prefix: all keys from "ab1" to "ac" begin with "ab".
+        boolean endsAfterPrefix =
+                length < from.size() && !to.isEmpty() && to.equals(afterPrefix(from.substring(0, length + 1)));
+        if (endsAfterPrefix || to.isEmpty()) {
+            length += endsAfterPrefix ? 1 : 0;
+            while (length < from.size() && from.byteAt(length) == (byte) 0xff) {
+                length++;
+            }
+        }
+        return from.substring(0, length);
+    }
 }

@@ -28,6 +28,11 @@ public final class AccessDenied extends RuntimeException {
         return new AccessDenied(reason, Exceptions.messageOf(this), withoutKey);
     }
 
+    /** Returns this denial with advice for the caller, which the logs leave out. */
+    public AccessDenied withAdvice(String advice) {
+        return new AccessDenied(reason, Exceptions.messageOf(this) + "; " + advice, logged);
+    }
+
     /** The message for the logs, which never quotes a key. */
     public String logged() {
         return logged;

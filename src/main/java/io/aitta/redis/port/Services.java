@@ -72,7 +72,7 @@ public record Services(
 
     /** The admin API for one call, whose deadline starts now. The caller must check the client's permissions. */
     public Admin admin() {
-        return node.admin().apply(Call.ofOtherPort(deadline()));
+        return node.admin().apply(Call.ofOtherPort(deadline()).by(Call.UNRESTRICTED));
     }
 
     /** Ends a client's blocking command, MONITOR, tracking and subscriptions. */

@@ -183,9 +183,12 @@ public final class BackupCreator {
     /**
      * Returns the user tables in the scope, without files.
      *
-     * @throws BackupException if the scope names a table that does not exist
+     * @throws BackupException if the scope names a table that does not exist, or has tables that the token cannot see
      */
     static List<TableBackup> tablesIn(Topology topology, Scope scope) {
+        if (topology.getFiltered() && scope.table().isEmpty()) {
+            throw new BackupException("a backup of all tables needs the grant 'read-only' for all tables; give --table");
+        }
         var tables = topology.getTablesList().stream()
                 .filter(table -> isOfUsers(table) && scope.includes(table.getName()))
                 .map(table -> TableBackup.of(table, List.of()))

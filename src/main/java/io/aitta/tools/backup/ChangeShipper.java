@@ -143,6 +143,10 @@ final class ChangeShipper implements AutoCloseable {
         // Take the time first, so that the batch has every table and every write from before it.
         var time = ClockReading.read(source);
         Topology topology = source.topology();
+        if (topology.getFiltered()) {
+            // A table that the token may no longer see must not be logged as dropped.
+            BackupCreator.tablesIn(topology, scope);
+        }
         log.checkpoint().ifPresent(checkpoint -> checkSameBackup(checkpoint, topology));
         boolean isRolledBack = isRolledBack(topology);
         // Otherwise never go back to an older topology, which another node may still have: tables created since would

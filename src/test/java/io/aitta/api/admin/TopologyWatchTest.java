@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.OpenServer;
@@ -16,7 +17,7 @@ class TopologyWatchTest {
             var request = WatchTopologyRequest.newBuilder().setDifferences(true).build();
 
             var seen = new TopologyWatch(open.topology, Duration.ofMillis(10))
-                    .watchTopology(request)
+                    .watchTopology(request, whole -> whole)
                     .take(3)
                     .runWith(Sink.seq(), open.system)
                     .toCompletableFuture()
@@ -29,6 +30,29 @@ class TopologyWatchTest {
                 assertThat(empty.getNodesList()).isEmpty();
                 assertThat(empty.getPartitionsList()).isEmpty();
             });
+        }
+    }
+
+    @Test
+    void aTableAppearsWhenItBecomesVisibleWithoutANewTopology() throws Exception {
+        try (var open = new OpenServer()) {
+            var request = WatchTopologyRequest.newBuilder().setDifferences(true).build();
+            var isGranted = new AtomicBoolean();
+
+            var seen = new TopologyWatch(open.topology, Duration.ofMillis(10))
+                    .watchTopology(
+                            request,
+                            whole -> isGranted.getAndSet(true)
+                                    ? whole
+                                    : whole.toBuilder().clearTables().clearPartitions().build())
+                    .take(2)
+                    .runWith(Sink.seq(), open.system)
+                    .toCompletableFuture()
+                    .get(20, TimeUnit.SECONDS);
+
+            assertThat(seen.get(0).getTablesList()).isEmpty();
+            assertThat(seen.get(1).getPartitionsList())
+                    .isEqualTo(open.topology.current().getPartitionsList());
         }
     }
 }

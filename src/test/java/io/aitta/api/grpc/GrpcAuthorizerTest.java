@@ -75,13 +75,9 @@ class GrpcAuthorizerTest {
      */
     private static final Set<String> FOR_EVERY_TOKEN = Set.of(
             "Kv/GetTime",
-            "Admin/CheckCluster",
             "Admin/ListTables",
             "Admin/ListNodes",
-            "Admin/DescribeNode",
-            "Admin/GetUpgradeStatus",
             "Admin/GetTopology",
-            "Admin/DiffTopology",
             "Admin/WatchTopology");
     /** Methods that need no token, because load balancers call them. */
     private static final Set<String> FOR_EVERYONE = Set.of("Health/Check", "Health/Watch");

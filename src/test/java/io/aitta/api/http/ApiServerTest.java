@@ -202,15 +202,11 @@ class ApiServerTest {
     }
 
     @Test
-    void theGuardGetsTheActionAndTheTable() {
+    void theGuardGetsTheActionAndItsKind() {
         server.get("/aitta/v1/partitions?table=orders");
-        assertThat(wanted)
-                .isEqualTo(new HttpGuard.RequestedAction(
-                        HttpGuard.RequiredPermission.READ, "ListPartitions", Optional.of("orders")));
+        assertThat(wanted.need() + " " + wanted.action()).isEqualTo("READ ListPartitions");
         server.post("/aitta/v1/nodes/n1/drain", "{}");
-        assertThat(wanted)
-                .isEqualTo(new HttpGuard.RequestedAction(
-                        HttpGuard.RequiredPermission.CHANGE, "DrainNode", Optional.empty()));
+        assertThat(wanted.need() + " " + wanted.action()).isEqualTo("CHANGE DrainNode");
     }
 
     @Test

@@ -66,6 +66,6 @@ class LoopbackGuardTest {
     }
 
     private static RequestedAction wanted(RequiredPermission need) {
-        return new RequestedAction(need, "something", Optional.empty());
+        return new RequestedAction(need, "something", caller -> {});
     }
 }

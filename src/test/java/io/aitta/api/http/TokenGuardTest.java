@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
@@ -27,6 +28,16 @@ import org.junit.jupiter.api.io.TempDir;
 class TokenGuardTest {
     private static final String HERE = "127.0.0.1";
     private static final String ELSEWHERE = "10.0.0.7";
+
+    private static final List<ApiRoute> ROUTES = ApiRoute.all((method, request, call) -> null);
+
+    /** A method for each kind of permission. */
+    private static final Map<RequiredPermission, String> METHODS = Map.of(
+            RequiredPermission.NOTHING, "ListNodes",
+            RequiredPermission.READ, "ListNodes",
+            RequiredPermission.READ_DATA, "BrowseKeys",
+            RequiredPermission.READ_AS_ADMIN, "GetSlowLog",
+            RequiredPermission.CHANGE, "DrainNode");
 
     private final String admin = Tokens.create();
     private final String reader = Tokens.create();
@@ -59,8 +70,6 @@ class TokenGuardTest {
                 .contains("401 UNKNOWN_TOKEN");
         assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, null))
                 .isEmpty();
-        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, "other"))
-                .contains("403 PERMISSION_DENIED");
     }
 
     @Test
@@ -127,7 +136,14 @@ class TokenGuardTest {
         if (authorization != null) {
             request = request.addHeader(RawHeader.create("Authorization", authorization));
         }
-        return guard.judge(request, new RequestedAction(need, "Something", Optional.ofNullable(table)))
+        var permission = ROUTES.stream()
+                .filter(route -> route.name().equals(METHODS.get(need)))
+                .findFirst()
+                .orElseThrow()
+                .permission();
+        var wanted = new RequestedAction(
+                need, "Something", user -> permission.requireTable(user, table == null ? "" : table));
+        return guard.judge(request, wanted)
                 .rejection()
                 .map(TokenGuardTest::inShort);
     }

@@ -155,7 +155,7 @@ class LockServiceTest {
 
     @Test
     void theWaitersOfAFailedNodeAreSkippedTogetherEvenForACallThatDoesNotWait() {
-        table.set("{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n").await();
+        table.set("lock{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n").await();
 
         assertThat(granted(acquire(claim("next"), 0))).isPresent();
     }
@@ -163,7 +163,7 @@ class LockServiceTest {
     @Test
     void aRepeatedCallKeepsThePlaceThatItHadAtAFailedNode() {
         granted(acquire(claim("first"))).orElseThrow();
-        table.set("{lock}.lock-queue", "+ moved failed\n").await();
+        table.set("lock{lock}.lock-queue", "+ moved failed\n").await();
         waiting(claim("later"));
         var moved = waiting(claim("moved"));
         release(claim("first"));

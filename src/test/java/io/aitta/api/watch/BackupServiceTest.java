@@ -176,7 +176,7 @@ class BackupServiceTest {
         assertThatThrownBy(() -> BackupGrpc.newBlockingStub(open.channel)
                         .readPartition(request)
                         .next())
-                .hasMessageContaining("give either `key` or `after`");
+                .hasMessageContaining("give `key` without `after` and `cursor`");
     }
 
     private void change(int fromIndex, int toIndex) {

@@ -114,7 +114,7 @@ class ReplLoopTest extends SingleNodeFixture {
         assertThat(result.out()).endsWith("table orders\nOK\nin orders\n{\"table\":\"default\"}\n");
         assertThat(result.err())
                 .isEqualTo(
-                        "aitta use: there is no table 'nosuch'; there are: _meta, default, orders (TABLE_NOT_FOUND)\n"
+                        "aitta use: there is no table 'nosuch'; 'aitta table list' shows the tables (TABLE_NOT_FOUND)\n"
                                 + "aitta get: key 'a' not found\naitta get: key 'a' not found\n");
     }
 

@@ -191,13 +191,22 @@ final class ExportCommand extends CliCommand {
     /** A file has only keys. That is also all that --prefix and --tag ask for. */
     private void requireNoIndexes(String name) {
         var table = client().table(name).withDeadline(settings().timeout());
-        if (prefix == null
-                && tag == null
-                && needsIndexes(name)
-                && reads.applyTo(table).execute("FT._LIST").await().getElementsCount() > 0) {
+        if (prefix == null && tag == null && needsIndexes(name) && hasIndexes(reads.applyTo(table))) {
             throw CommandException.rejected("table " + Text.quote(name) + " has search indexes, which a"
                     + " file cannot hold. 'aitta backup create' includes them. To export only the keys, add"
                     + " --skip-indexes; the Redis command FT._DEFINITIONS lists the commands that create the indexes");
+        }
+    }
+
+    /** A user with grants for key prefixes exports only its keys, as with --prefix. */
+    private static boolean hasIndexes(AittaTable table) {
+        try {
+            return table.execute("FT._LIST").await().getElementsCount() > 0;
+        } catch (AittaException e) {
+            if (e.reason() == ErrorReason.PERMISSION_DENIED) {
+                return false;
+            }
+            throw e;
         }
     }
 
@@ -262,9 +271,19 @@ final class ExportCommand extends CliCommand {
                 .filter(partition -> partition.getTable().equals(settings().table()))
                 .map(Partition::getPartition)
                 .toList();
-        return partitions.size() > 1
-                && !TurnProbe.newestTurn(client(), settings().table(), partitions)
-                        .equals(Turns.NONE);
+        try {
+            return partitions.size() > 1
+                    && !TurnProbe.newestTurn(client(), settings().table(), partitions)
+                            .equals(Turns.NONE);
+        } catch (AittaException e) {
+            if (e.reason() != ErrorReason.PERMISSION_DENIED) {
+                throw e;
+            }
+            throw new CommandException(
+                    ExitStatus.of(e),
+                    CommandException.describe(e) + "; add '--consistency eventual --overwrite' to export only your"
+                            + " keys, of which a transaction across partitions may then appear in part");
+        }
     }
 
     private void readRows(Checkpoint.State from, Pump<Object> pump) throws IOException {

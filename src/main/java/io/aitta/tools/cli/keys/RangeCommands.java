@@ -216,7 +216,7 @@ final class RangeCommands {
                 "Removes all keys of a range. This cannot be undone.",
                 "Prints OK. This is atomic within each partition, not over all of them. With --tag, keys are "
                         + "removed one by one; after an interruption, run the command again to remove the rest. For a "
-                        + "whole table use flush."
+                        + "whole table use flush. A range whose keys share no prefix or tag needs the same right as flush."
             },
             footerHeading = "JSON: {\"done\"}; with --ack fast {\"sent\"}",
             footer = {
@@ -254,7 +254,8 @@ final class RangeCommands {
             name = "flush",
             description = {
                 "Removes all keys of a table, but not the table. This cannot be undone.",
-                "Prints OK. This is atomic within each partition, not over all of them."
+                "Prints OK. This is atomic within each partition, not over all of them. With tokens, it needs a user "
+                        + "with the option --flush, or an administrator of the table."
             },
             footerHeading = "JSON: {\"done\"}; with --ack fast {\"sent\"}",
             footer = "  aitta -t cache flush --yes")

@@ -1,11 +1,11 @@
 package io.aitta.api;
 
-import io.aitta.platform.security.Authorizer;
 import com.google.common.primitives.Ints;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.OutsideText;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.platform.config.GrpcSettings;
+import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.Principal;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.User;

@@ -112,7 +112,8 @@ final class ApiMarkdown {
         scope = access.getByKey() ? " for the request's keys in " + table : scope;
         scope += !access.getFlush()
                 ? ""
-                : ", and the right to flush" + (access.getByKey() ? " unless the keys share a prefix or a hash tag" : "");
+                : ", and the right to flush"
+                        + (access.getByKey() ? " unless the keys share a prefix or a hash tag" : "");
         String orAll = access.getTable().isEmpty() ? "" : ", or for all tables if that field is empty";
         return switch (access.getRole()) {
             case ROLE_ANY_TOKEN ->

@@ -1,12 +1,12 @@
 package io.aitta.api.admin;
 
-import java.util.function.UnaryOperator;
 import io.aitta.api.TopologySource;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.WatchTopologyRequest;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.function.Creator;
 import org.apache.pekko.japi.function.Function;
@@ -77,7 +77,8 @@ final class TopologyWatch {
                         .map(last -> next.getEpoch() >= last.getEpoch() && !next.equals(last))
                         .orElse(knownEpoch == 0 || next.getEpoch() > knownEpoch);
                 if (!isNews) {
-                    return sent.last
+                    return sent
+                            .last
                             .filter(last -> offered == IDLE && differences)
                             .map(last -> changes(last, last, next == whole))
                             .stream()

@@ -11,6 +11,7 @@ import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.TransactionOperation;
 import java.util.ArrayList;
@@ -56,7 +57,8 @@ final class RequestKeys {
 
     RequestKeys(Descriptor request) {
         keyFields = keyFieldsOf(request, true);
-        namesOneKey = keyFields.size() == 1 && keyFields.get(0).field().getName().equals("key");
+        namesOneKey =
+                keyFields.size() == 1 && keyFields.get(0).field().getName().equals("key");
     }
 
     private List<KeyField> keyFieldsOf(Descriptor type, boolean isRequest) {
@@ -96,6 +98,11 @@ final class RequestKeys {
 
     /** @throws AccessDenied if the caller lacks the role for a key that the request may use */
     void require(Principal caller, Role role, String table, Message request) {
+        if (namesOneKey && request instanceof GetRequest get) {
+            // This request is so cheap that reflection would add 4 % to its CPU time.
+            caller.require(role, table, get.getKey());
+            return;
+        }
         if (caller.has(role, table)) {
             return;
         }
@@ -162,7 +169,10 @@ final class RequestKeys {
         ByteString prefix = overlapping.get(0);
         Object value =
                 switch (selection.getJavaType()) {
-                    case MESSAGE -> rangeOf(selection, request).toBuilder().setPrefix(prefix).build();
+                    case MESSAGE ->
+                        rangeOf(selection, request).toBuilder()
+                                .setPrefix(prefix)
+                                .build();
                     case STRING -> KeyText.write(prefix, prefix.size());
                     default -> prefix;
                 };

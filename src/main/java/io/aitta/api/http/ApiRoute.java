@@ -1,6 +1,5 @@
 package io.aitta.api.http;
 
-import io.aitta.api.grpc.RpcPermission;
 import com.google.api.AnnotationsProto;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
@@ -10,6 +9,7 @@ import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
 import io.aitta.api.ProtoOptions;
+import io.aitta.api.grpc.RpcPermission;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;

@@ -1,8 +1,5 @@
 package io.aitta.api.http;
 
-import java.util.function.Consumer;
-import io.aitta.platform.security.Principal;
-import io.aitta.platform.security.AccessDenied;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.base.CharMatcher;
@@ -21,7 +18,9 @@ import io.aitta.api.http.HttpGuard.RequestedAction;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.platform.metrics.RequestMetrics;
 import io.aitta.platform.metrics.RequestMetrics.Kind;
+import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Principal;
 import io.aitta.proto.v1.ApiError;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RequestHeader;
@@ -37,6 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -163,8 +163,7 @@ final class ApiServer {
     }
 
     private static Call byCaller(Call call, HttpRequest request) {
-        return call.by(
-                request.getAttribute(AdminRoutes.VERDICT).orElseThrow().caller());
+        return call.by(request.getAttribute(AdminRoutes.VERDICT).orElseThrow().caller());
     }
 
     /**
@@ -207,7 +206,8 @@ final class ApiServer {
                 .thenApply(body ->
                         RequestReader.read(found.route, found.texts(), parameters(request), body.toStringUtf8()))
                 .thenCompose(message -> CompletableFuture.completedFuture(message)
-                        .thenCompose(parsed -> found.route.respond(parsed, byCaller(Call.ofOtherPort(deadlineNanos(timeout)), request)))
+                        .thenCompose(parsed -> found.route.respond(
+                                parsed, byCaller(Call.ofOtherPort(deadlineNanos(timeout)), request)))
                         .thenApply(reply -> done(Optional.of(message), json(reply)))
                         .exceptionally(failure -> failed(Optional.of(message), failure)))
                 .exceptionally(failure -> failed(Optional.empty(), failure));

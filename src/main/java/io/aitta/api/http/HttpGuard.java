@@ -1,10 +1,10 @@
 package io.aitta.api.http;
 
-import java.util.function.Consumer;
-import io.aitta.platform.security.Principal;
-import io.aitta.api.Call;
 import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.platform.security.Principal;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 

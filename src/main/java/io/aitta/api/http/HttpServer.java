@@ -1,7 +1,5 @@
 package io.aitta.api.http;
 
-import io.aitta.platform.security.AccessDenied;
-import io.aitta.platform.security.Role;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestRecorder;
@@ -12,7 +10,9 @@ import io.aitta.platform.config.BindFailures;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.FileDescriptorLimit;
 import io.aitta.platform.config.HttpSettings;
+import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.AuditLog;
+import io.aitta.platform.security.Role;
 import io.aitta.platform.security.Tls;
 import io.aitta.proto.v1.ErrorReason;
 import java.net.InetSocketAddress;
@@ -150,7 +150,12 @@ public final class HttpServer {
                 if (responded.denial().isPresent()) {
                     AccessDenied denied = responded.denial().get();
                     services.audit()
-                            .rejected(verdict.who(), from, action(wanted), denied.reason().name(), denied.logged());
+                            .rejected(
+                                    verdict.who(),
+                                    from,
+                                    action(wanted),
+                                    denied.reason().name(),
+                                    denied.logged());
                 } else if (wanted.need() == RequiredPermission.CHANGE) {
                     services.audit()
                             .requested(

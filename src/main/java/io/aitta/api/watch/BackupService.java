@@ -62,7 +62,8 @@ public record BackupService(
 
     /** A cursor is the name of any row, and the caller may have a grant only for the key. */
     private static void checkKey(ReadPartitionRequest request) {
-        if (!request.getKey().isEmpty() && (request.hasAfter() || !request.getCursor().isEmpty())) {
+        if (!request.getKey().isEmpty()
+                && (request.hasAfter() || !request.getCursor().isEmpty())) {
             throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, "key", "give `key` without `after` and `cursor`");
         }
     }

@@ -187,7 +187,8 @@ public final class BackupCreator {
      */
     static List<TableBackup> tablesIn(Topology topology, Scope scope) {
         if (topology.getFiltered() && scope.table().isEmpty()) {
-            throw new BackupException("a backup of all tables needs the grant 'read-only' for all tables; give --table");
+            throw new BackupException(
+                    "a backup of all tables needs the grant 'read-only' for all tables; give --table");
         }
         var tables = topology.getTablesList().stream()
                 .filter(table -> isOfUsers(table) && scope.includes(table.getName()))

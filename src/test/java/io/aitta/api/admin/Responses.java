@@ -18,7 +18,8 @@ final class Responses {
     }
 
     static Call withinMillis(long millis) {
-        return Call.ofOtherPort(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis)).by(Call.UNRESTRICTED);
+        return Call.ofOtherPort(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis))
+                .by(Call.UNRESTRICTED);
     }
 
     static <T> T done(CompletionStage<T> response) {

@@ -1,12 +1,12 @@
 package io.aitta.api.admin;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.OpenServer;
 import io.aitta.proto.v1.WatchTopologyRequest;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.Test;
 
@@ -44,7 +44,10 @@ class TopologyWatchTest {
                             request,
                             whole -> isGranted.getAndSet(true)
                                     ? whole
-                                    : whole.toBuilder().clearTables().clearPartitions().build())
+                                    : whole.toBuilder()
+                                            .clearTables()
+                                            .clearPartitions()
+                                            .build())
                     .take(2)
                     .runWith(Sink.seq(), open.system)
                     .toCompletableFuture()

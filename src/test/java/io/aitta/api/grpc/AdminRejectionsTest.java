@@ -208,13 +208,13 @@ class AdminRejectionsTest {
                         "merge",
                         "release 0.5.0 or newer"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
-                no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
-                no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
+                no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetSlowLogRequest.newBuilder().setLimit(1_001), "BAD_OPTION", "limit", "1000"),
-                no(GetTopRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(GetTopRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetTopRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
                 no(GetTopRequest.newBuilder().setOrderValue(9), "BAD_OPTION", "order", "TopOrder"),
-                no(GetDiskUsageRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(GetDiskUsageRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetDiskUsageRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
                 no(GetDiskUsageRequest.newBuilder().setPrefix("a"), "BAD_OPTION", "prefix", "needs a table"),
                 no(
@@ -227,7 +227,7 @@ class AdminRejectionsTest {
                         DescribePartitionRequest.newBuilder().setTable("users"),
                         "TABLE_NOT_FOUND",
                         null,
-                        "there are: default"),
+                        "'aitta table list'"),
                 no(
                         DescribePartitionRequest.newBuilder()
                                 .setTable("default")
@@ -239,8 +239,8 @@ class AdminRejectionsTest {
                         ListPartitionsRequest.newBuilder().setTable("users").setLive(true),
                         "TABLE_NOT_FOUND",
                         null,
-                        "default"),
-                no(RebalanceRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "there are: default"),
+                        "table list"),
+                no(RebalanceRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "'aitta table list'"),
                 no(
                         RebalanceRequest.newBuilder().setExpectedEpoch(-1),
                         "STALE_EPOCH",
@@ -287,7 +287,7 @@ class AdminRejectionsTest {
                         "PARTITION_NOT_FOUND",
                         "partition",
                         "no partition 999 in any table"),
-                no(ListMigrationsRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(ListMigrationsRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(CancelMigrationRequest.newBuilder(), "MOVE_NOT_FOUND", "id", "there is no migration 0"),
                 no(CancelMigrationRequest.newBuilder().setId(-1), "MOVE_NOT_FOUND", "id", "18446744073709551615"),
                 no(
@@ -336,7 +336,7 @@ class AdminRejectionsTest {
                         "NODE_NOT_FOUND",
                         "survivors",
                         "no node is named"),
-                no(CompareReplicasRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(CompareReplicasRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(
                         CompareReplicasRequest.newBuilder().setTable("default").setPartition(16),
                         "PARTITION_NOT_FOUND",

@@ -159,7 +159,7 @@ class AdminServiceTest {
         rejected(() -> admin.describeTable(
                         DescribeTableRequest.newBuilder().setName("users").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND")
-                .saying("there are: default");
+                .saying("'aitta table list'");
         rejected(() -> admin.listPartitions(
                         ListPartitionsRequest.newBuilder().setTable("users").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND");

@@ -166,7 +166,11 @@ record AnyPort(ManagedChannel channel, InetSocketAddress httpAddress) {
                 "/aitta/v1" + path + (isGet && !isForKey ? query : ""),
                 route.method() == ApiRoute.Method.PUT && isForKey
                         ? "1"
-                        : isGet || isForKey ? "" : JsonFormat.printer().preservingProtoFieldNames().print(body));
+                        : isGet || isForKey
+                                ? ""
+                                : JsonFormat.printer()
+                                        .preservingProtoFieldNames()
+                                        .print(body));
     }
 
     Reply http(String token, String method, String path, String body) throws Exception {

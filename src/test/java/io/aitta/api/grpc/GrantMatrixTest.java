@@ -1,9 +1,5 @@
 package io.aitta.api.grpc;
 
-import org.junit.jupiter.api.io.TempDir;
-import java.util.function.Function;
-import io.aitta.tools.cli.Shell;
-import io.aitta.client.ScanOptions;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -21,9 +17,11 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import io.aitta.Await;
 import io.aitta.api.ProtoOptions;
 import io.aitta.api.grpc.AnyPort.Reply;
 import io.aitta.client.KeyRange;
+import io.aitta.client.ScanOptions;
 import io.aitta.platform.security.AuditLog;
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenFile;
@@ -37,8 +35,8 @@ import io.aitta.proto.v1.ScanResponse;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
 import io.aitta.testkit.AittaExtension;
+import io.aitta.tools.cli.Shell;
 import io.grpc.Metadata;
-import io.aitta.Await;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
@@ -53,6 +51,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -61,6 +60,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
@@ -101,7 +101,8 @@ class GrantMatrixTest {
 
     @BeforeAll
     static void plant() throws Exception {
-        var channel = NettyChannelBuilder.forAddress(aitta.endpoint().host(), aitta.endpoint().port())
+        var channel = NettyChannelBuilder.forAddress(
+                        aitta.endpoint().host(), aitta.endpoint().port())
                 .usePlaintext()
                 .build();
         port = new AnyPort(channel, aitta.httpAddress());
@@ -171,7 +172,9 @@ class GrantMatrixTest {
         for (var method : AnyPort.METHODS) {
             var access = ProtoOptions.get(method, OptionsProto.access);
             // The table of Redis commands decides on Execute.
-            if (!access.getByKey() && !method.getName().equals("Execute") && !access.getRole().name().equals("ROLE_ANY_TOKEN")) {
+            if (!access.getByKey()
+                    && !method.getName().equals("Execute")
+                    && !access.getRole().name().equals("ROLE_ANY_TOKEN")) {
                 assertThat(port.send(cart, method, about(method, "one")).values())
                         .as(method.getName())
                         .allMatch(Reply::isDenied);
@@ -189,8 +192,8 @@ class GrantMatrixTest {
     @Test
     void aDenialIsTheSameForAMissingKeyAndNoLogQuotesTheKey() throws Exception {
         var root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
-        var loggers = List.of(
-                (Logger) LoggerFactory.getLogger(AuditLog.LOGGER), (Logger) LoggerFactory.getLogger("io.aitta.requests"));
+        var loggers = List.of((Logger) LoggerFactory.getLogger(AuditLog.LOGGER), (Logger)
+                LoggerFactory.getLogger("io.aitta.requests"));
         var levels = loggers.stream().map(Logger::getLevel).toList();
         var logged = new ListAppender<ILoggingEvent>();
         // Both logs have a limit of lines per second, which other tests have used up.
@@ -272,12 +275,16 @@ class GrantMatrixTest {
         crc.update(forged, 5, forged.length - 5);
         ByteBuffer.wrap(forged).putInt(1, (int) crc.getValue());
 
-        assertThat(send(cart, "ScanPage", "table: 'one' ordered: true cursor: '" + TextFormat.escapeBytes(forged) + "'"))
+        assertThat(send(
+                        cart,
+                        "ScanPage",
+                        "table: 'one' ordered: true cursor: '" + TextFormat.escapeBytes(forged) + "'"))
                 .allSatisfy(reply -> assertThat(reply.text()).contains("points outside of the range"));
     }
 
     private static byte[] firstCursor(String token) throws Exception {
-        var page = send(token, "ScanPage", "table: 'one' ordered: true limit: 1").get(0);
+        var page =
+                send(token, "ScanPage", "table: 'one' ordered: true limit: 1").get(0);
         return ScanResponse.parseFrom(page.bytes()).getCursor().toByteArray();
     }
 
@@ -329,7 +336,9 @@ class GrantMatrixTest {
 
         var keys = new TreeSet<String>();
         while (keys.size() < 2) {
-            queues.next().getEventsList().forEach(event -> keys.add(event.getKey().toStringUtf8()));
+            queues.next()
+                    .getEventsList()
+                    .forEach(event -> keys.add(event.getKey().toStringUtf8()));
         }
         assertThat(keys).containsExactly("cart:contended", "cart:contended{cart:contended}.lock-queue");
     }
@@ -445,9 +454,12 @@ class GrantMatrixTest {
         for (String export : List.of("-t split export " + file + " " + advice, "-t one export --overwrite " + file)) {
             var exported = run.apply(export);
             assertThat(exported.out()).as(exported.err()).startsWith("exported");
-            assertThat(Files.readString(file)).contains("cart:cli:key", "cart:cli:hash", "cart:cli:bitmap").doesNotContain("SECRET");
+            assertThat(Files.readString(file))
+                    .contains("cart:cli:key", "cart:cli:hash", "cart:cli:bitmap")
+                    .doesNotContain("SECRET");
         }
-        TABLES.forEach(table -> aitta.client().table(table).delete("cart:cli:bitmap").await());
+        TABLES.forEach(
+                table -> aitta.client().table(table).delete("cart:cli:bitmap").await());
     }
 
     // ---- users and data
@@ -478,7 +490,8 @@ class GrantMatrixTest {
             try (var entries = aitta.client().table(table).scan(KeyRange.all(), ScanOptions.DEFAULT)) {
                 entries.forEachRemaining(entry -> {
                     if (!entry.key().toStringUtf8().startsWith("cart:")) {
-                        found.add(table + " " + entry.key().toStringUtf8() + " " + entry.value().version());
+                        found.add(table + " " + entry.key().toStringUtf8() + " "
+                                + entry.value().version());
                     }
                 });
             }

@@ -73,12 +73,8 @@ class GrpcAuthorizerTest {
     /**
      * Methods that every valid token may call, whatever its table. Clients use them to find the nodes of their table.
      */
-    private static final Set<String> FOR_EVERY_TOKEN = Set.of(
-            "Kv/GetTime",
-            "Admin/ListTables",
-            "Admin/ListNodes",
-            "Admin/GetTopology",
-            "Admin/WatchTopology");
+    private static final Set<String> FOR_EVERY_TOKEN =
+            Set.of("Kv/GetTime", "Admin/ListTables", "Admin/ListNodes", "Admin/GetTopology", "Admin/WatchTopology");
     /** Methods that need no token, because load balancers call them. */
     private static final Set<String> FOR_EVERYONE = Set.of("Health/Check", "Health/Watch");
 

@@ -18,7 +18,6 @@ import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.Partition;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;

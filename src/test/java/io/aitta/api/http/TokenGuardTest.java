@@ -1,6 +1,5 @@
 package io.aitta.api.http;
 
-import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
@@ -15,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -143,9 +143,7 @@ class TokenGuardTest {
                 .permission();
         var wanted = new RequestedAction(
                 need, "Something", user -> permission.requireTable(user, table == null ? "" : table));
-        return guard.judge(request, wanted)
-                .rejection()
-                .map(TokenGuardTest::inShort);
+        return guard.judge(request, wanted).rejection().map(TokenGuardTest::inShort);
     }
 
     private static String inShort(ApiException rejection) {

@@ -119,7 +119,7 @@ class KvServiceTest {
     void anUnknownTableIsRejectedWithAListOfTheExistingTables() {
         rejected(() -> kv.get(get("k").setTable("defualt").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND")
-                .saying("'defualt'", "there are: default");
+                .saying("'defualt'", "'aitta table list'");
     }
 
     @ParameterizedTest

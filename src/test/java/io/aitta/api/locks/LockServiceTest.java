@@ -155,7 +155,8 @@ class LockServiceTest {
 
     @Test
     void theWaitersOfAFailedNodeAreSkippedTogetherEvenForACallThatDoesNotWait() {
-        table.set("lock{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n").await();
+        table.set("lock{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n")
+                .await();
 
         assertThat(granted(acquire(claim("next"), 0))).isPresent();
     }

@@ -148,7 +148,8 @@ class CommandsTest extends SingleNodeFixture {
         Result table = shell.run("-t", "nosuch", "get", "a");
         expect(table, 3, "");
         assertThat(table.err())
-                .isEqualTo("aitta get: there is no table 'nosuch'; 'aitta table list' shows the tables (TABLE_NOT_FOUND)\n");
+                .isEqualTo(
+                        "aitta get: there is no table 'nosuch'; 'aitta table list' shows the tables (TABLE_NOT_FOUND)\n");
 
         proxy.hangOn(request -> true);
         Result unknown = proxied.run("--timeout", "1500ms", "set", "a", "1");

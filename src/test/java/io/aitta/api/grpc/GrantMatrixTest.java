@@ -27,6 +27,7 @@ import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.KvGrpc;
@@ -280,6 +281,16 @@ class GrantMatrixTest {
                         "ScanPage",
                         "table: 'one' ordered: true cursor: '" + TextFormat.escapeBytes(forged) + "'"))
                 .allSatisfy(reply -> assertThat(reply.text()).contains("points outside of the range"));
+    }
+
+    @Test
+    void theCursorOfABackupCannotLeadFromAnOwnKeyToOthers() throws Exception {
+        var records = send(ADMIN, "ReadPartition", "table: 'one' max_bytes: 1").get(0);
+        String cursor = TextFormat.escapeBytes(
+                BackupRecord.parseFrom(records.bytes()).getEnd().getCursor());
+
+        assertThat(send(cart, "ReadPartition", "table: 'one' key: 'cart:a' cursor: '" + cursor + "'"))
+                .allMatch(reply -> reply.reason().equals("MALFORMED_REQUEST"));
     }
 
     private static byte[] firstCursor(String token) throws Exception {

@@ -257,6 +257,13 @@
     <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-exporter-sender-jdk</artifactId></dependency>
     <!-- For the aitta command. An application that embeds a node has its own logging backend. -->
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><version>${logback.version}</version><optional>true</optional></dependency>
+    <!-- Encrypts backups. Only its streaming AEAD is used, which needs no other library. Its keysets would need protobuf 4. -->
+    <dependency>
+      <groupId>com.google.crypto.tink</groupId><artifactId>tink</artifactId><version>1.24.0</version><optional>true</optional>
+      <exclusions>
+        <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+      </exclusions>
+    </dependency>
     <!-- For backups to S3, which only the aitta command makes. Of the SDK's HTTP clients, the JDK's needs no further library. -->
     <dependency>
       <groupId>software.amazon.awssdk</groupId><artifactId>s3</artifactId><version>${aws.version}</version><optional>true</optional>

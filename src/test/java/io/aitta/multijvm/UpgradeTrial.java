@@ -257,7 +257,7 @@ public final class UpgradeTrial {
     private void restoreEverything() {
         cluster.start();
         awaitHealthy();
-        aitta(current, "restore", backup);
+        aitta(current, "restore", backup, "--with-users");
         awaitHealthy();
         verifyCluster(tenantsInBackup);
     }

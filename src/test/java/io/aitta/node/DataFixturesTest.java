@@ -219,7 +219,7 @@ class DataFixturesTest {
                 assertThat(rejected.err()).contains("'aitta restore' of release 0.5.0");
             } else {
                 assertThat(rejected.err()).contains("incremental backup of release 0.2.0", "--until NUMBER");
-                run(dir, node, "restore " + backup + " --until 1");
+                run(dir, node, "restore " + backup + " --until 1 --with-users");
                 send(
                         node,
                         LATER_WRITES.stream()
@@ -242,7 +242,7 @@ class DataFixturesTest {
         Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
         try (var node = start(dir, dir.resolve("data"))) {
             run(dir, node, "backup verify " + backup);
-            run(dir, node, "restore " + backup);
+            run(dir, node, "restore " + backup + " --with-users");
             hasTheDataOf(release, node);
         }
     }
@@ -264,7 +264,7 @@ class DataFixturesTest {
                     .matches(last -> last.number() == 4 && !last.holdsAllData());
         }
         try (var node = start(dir, dir.resolve("restored"))) {
-            run(dir, node, "restore " + backup);
+            run(dir, node, "restore " + backup + " --with-users");
             hasTheDataOf(release, node);
             assertThat(run(dir, node, "-t ordered get added")).contains("afterwards");
         }

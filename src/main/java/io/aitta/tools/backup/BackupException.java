@@ -60,4 +60,22 @@ public class BackupException extends RuntimeException {
             super(sentence);
         }
     }
+
+    /** A file of an encrypted location cannot be authenticated. Retention keeps such a backup, whose content is unknown. */
+    static class Unauthentic extends Corrupt {
+        private static final long serialVersionUID = 1L;
+
+        Unauthentic(String sentence) {
+            super(sentence);
+        }
+    }
+
+    /** The key file lacks the key of a file. The file is probably intact, so a writer must not continue without it. */
+    static final class MissingKey extends Unauthentic {
+        private static final long serialVersionUID = 1L;
+
+        MissingKey(String sentence) {
+            super(sentence);
+        }
+    }
 }

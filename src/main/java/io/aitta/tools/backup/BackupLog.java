@@ -10,6 +10,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -219,7 +220,7 @@ public final class BackupLog {
      * Finds the end of the log. It passes over corrupt files, which a {@link Reader} then reports.
      *
      * @return empty if there is no log
-     * @throws Corrupt if no batch can be read
+     * @throws Corrupt if no batch can be read, or a key is missing
      */
     public Optional<Head> head(Listing listing) throws IOException {
         long sequence = listing.last();
@@ -233,7 +234,7 @@ public final class BackupLog {
                 return Optional.of(new Head(listing, ofGroup, newest));
             } catch (Corrupt corrupt) {
                 sequence = listing.lastBefore(sequence);
-                if (sequence == 0) {
+                if (sequence == 0 || corrupt instanceof BackupException.MissingKey) {
                     throw corrupt;
                 }
             }
@@ -286,7 +287,7 @@ public final class BackupLog {
     private long idInTail(long sequence) throws IOException {
         try {
             return LogBatch.idIn(storage.readStart(tailName(sequence), LogBatch.PREFIX_BYTES));
-        } catch (NoSuchFileException missing) {
+        } catch (NoSuchFileException | BackupException.Unauthentic unreadable) {
             return LogBatch.NO_BATCH;
         }
     }
@@ -300,6 +301,7 @@ public final class BackupLog {
      */
     void merge(Header newest, BiConsumer<Corrupt, Gap> onCorrupt) throws IOException {
         var listing = list();
+        var isIntact = new HashMap<Merged, Boolean>();
         Long last = listing.tail().lower(newest.group());
         while (last != null) {
             long first = last;
@@ -309,7 +311,9 @@ public final class BackupLog {
                     Header header = header(listing, last);
                     first = header.group();
                     var file = new Merged(first, last, header.groupMillis());
-                    concatenate(new Reader(listing, first, last + 1, chain), file);
+                    if (concatenate(new Reader(listing, first, last + 1, chain), file)) {
+                        isIntact.put(file, true);
+                    }
                     listing.merged().put(first, file);
                 }
             } catch (Corrupt corrupt) {
@@ -331,9 +335,25 @@ public final class BackupLog {
         }
         // Delete in ascending order, because append() relies on that.
         for (long sequence : listing.tail()) {
-            if (listing.mergedWith(sequence).isPresent()) {
+            Merged file = listing.mergedWith(sequence).orElse(null);
+            if (file != null && !isIntact.containsKey(file)) {
+                isIntact.put(file, isIntact(listing, file));
+            }
+            if (file != null && isIntact.getOrDefault(file, false)) {
                 storage.delete(tailName(sequence));
             }
+        }
+    }
+
+    /** Anybody who can write to the location can plant a file with the name of a merged one. */
+    private boolean isIntact(Listing listing, Merged file) throws IOException {
+        try (var reader = new Reader(listing, file.first(), file.last(), new LogChain())) {
+            while (reader.next() != null) {
+                // The reader verifies each batch.
+            }
+            return true;
+        } catch (Corrupt corrupt) {
+            return false;
         }
     }
 
@@ -350,7 +370,8 @@ public final class BackupLog {
         return Optional.empty();
     }
 
-    private void concatenate(Reader reader, Merged file) throws IOException {
+    /** Returns false if the name is taken, as when another writer has merged the same batches. */
+    private boolean concatenate(Reader reader, Merged file) throws IOException {
         try (reader;
                 var upload = storage.create(file.name())) {
             for (var batch = reader.next(); batch != null; batch = reader.next()) {
@@ -358,8 +379,7 @@ public final class BackupLog {
                     batch.writeTo(upload);
                 }
             }
-            // If the name is taken, another writer has merged the same batches.
-            upload.commit();
+            return upload.commit();
         }
     }
 

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -33,6 +34,7 @@ import java.util.stream.LongStream;
  *   000001-5f0c2a9e41d7/users.7/00000-1.records.json    for --resume: that segment was verified, and more follow
  *   000002.increment.json                        an incremental backup: see {@link Increment}
  *   log/                                         the changes between full backups: see {@link BackupLog}
+ *   encrypted                                    if the location is encrypted: see {@link EncryptedStorage}
  * </pre>
  *
  * <p>Concurrent runs are safe without a lock or a clock. Each run takes the number after the newest manifest, and
@@ -164,6 +166,61 @@ public final class BackupRepository implements Closeable {
 
     public static BackupRepository in(Path directory) {
         return new BackupRepository(new DirectoryStorage(directory));
+    }
+
+    /**
+     * Opens a location, which is encrypted if its first backup was made with keys. It closes the storage if it fails.
+     *
+     * @param keys empty for a location that is not encrypted
+     * @throws BackupException if the location is encrypted and there are no keys, or the other way round
+     */
+    public static BackupRepository open(BackupStorage storage, Optional<BackupKeys> keys) throws IOException {
+        try {
+            checkEncryption(storage, keys.isPresent());
+        } catch (IOException | RuntimeException e) {
+            storage.close();
+            throw e;
+        }
+        return new BackupRepository(keys.isPresent() ? new EncryptedStorage(storage, keys.get()) : storage);
+    }
+
+    /** This only explains a mistake early. Whatever it finds, {@link EncryptedStorage} never returns a plain file. */
+    private static void checkEncryption(BackupStorage storage, boolean hasKeys) throws IOException {
+        // The marker is a location's first file, so in this order a concurrent first backup does not look plain.
+        var names = storage.list("");
+        String location = "'" + storage.locate("") + "'";
+        if (storage.exists(EncryptedStorage.MARKER)) {
+            if (!hasKeys) {
+                throw new BackupException(
+                        location + " is encrypted; give its key file with --backup-key-file or AITTA_BACKUP_KEY_FILE");
+            }
+            return;
+        }
+        var newest = names.stream().filter(MANIFEST.asMatchPredicate()).max(Comparator.naturalOrder());
+        var id = newest.isEmpty() ? Optional.<String>empty() : EncryptedStorage.locationOf(storage, newest.get());
+        if (id.isPresent()) {
+            throw new BackupException("'" + storage.locate(EncryptedStorage.MARKER) + "' is missing, although '"
+                    + newest.get() + "' is encrypted. Create that file again, with the line " + id.get());
+        }
+        if (hasKeys && (newest.isPresent() || !storage.list(BackupLog.DIRECTORY).isEmpty())) {
+            throw new BackupException(location + " has backups that are not encrypted, which are never used with a key."
+                    + " If you have encrypted this location, they are forged. Otherwise use a new location for encrypted"
+                    + " backups, and read this one without --backup-key-file and AITTA_BACKUP_KEY_FILE");
+        }
+    }
+
+    public static BackupRepository open(Path directory, Optional<BackupKeys> keys) throws IOException {
+        return open(new DirectoryStorage(directory), keys);
+    }
+
+    /** Whether all that is read is authenticated. Otherwise anybody who can write to the location may have forged it. */
+    public boolean isEncrypted() {
+        return storage instanceof EncryptedStorage;
+    }
+
+    /** The ids of the old keys that none of the files has needed which this object has read. */
+    List<String> unusedKeys() {
+        return storage instanceof EncryptedStorage encrypted ? encrypted.unusedKeys() : List.of();
     }
 
     /** The absolute path or the URL. */

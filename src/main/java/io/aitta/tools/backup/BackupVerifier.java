@@ -25,8 +25,10 @@ public final class BackupVerifier {
      *
      * @param problems one sentence for each problem; empty if nothing is corrupt or missing
      * @param interrupted whether there is an unfinished backup
+     * @param unusedKeys the ids of the old keys that no backup needs any more; empty if there is a problem
      */
-    public record Report(int backups, int files, long bytes, List<String> problems, boolean interrupted) {}
+    public record Report(
+            int backups, int files, long bytes, List<String> problems, boolean interrupted, List<String> unusedKeys) {}
 
     /** The progress: the files that are complete, the bytes that were read, and the size of all files. */
     public record State(int files, long bytes, long totalBytes) {}
@@ -90,7 +92,8 @@ public final class BackupVerifier {
                 files,
                 bytes,
                 List.copyOf(problems),
-                !catalog.unfinished().isEmpty());
+                !catalog.unfinished().isEmpty(),
+                problems.isEmpty() ? repository.unusedKeys() : List.of());
     }
 
     private void verifyBases(Catalog catalog) {

@@ -18,6 +18,9 @@ record FullBackups(BackupRepository repository, BackupSource source, Scope scope
 
     /** Rejects a backup that could never succeed, for example because the location belongs to another cluster. */
     void checkPossible(Catalog catalog) {
+        if (catalog.unreadable().get(catalog.newest()) instanceof BackupException.MissingKey wrongKeyFile) {
+            throw wrongKeyFile;
+        }
         var topology = source.topology();
         catalog.manifests().forEach(backup -> repository.checkCluster(backup.clusterId(), topology.getClusterId()));
         // Require the table to exist only before the first backup. If it is dropped later, it may be created again.

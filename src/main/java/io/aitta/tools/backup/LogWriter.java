@@ -195,6 +195,8 @@ final class LogWriter {
                     }
                 }
             }
+        } catch (BackupException.MissingKey wrongKeyFile) {
+            throw wrongKeyFile;
         } catch (Corrupt corrupt) {
             warnings.accept(corrupt.getMessage() + "; the log continues after a gap");
         }

@@ -99,7 +99,7 @@ public final class Retention {
     private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int oldestKept) {
         var expired = new TreeSet<>(numbersOf(catalog, scope));
         catalog.unreadable().forEach((number, problem) -> {
-            if (!(problem instanceof BackupException.OldFormat)) {
+            if (!(problem instanceof BackupException.OldFormat || problem instanceof BackupException.Unauthentic)) {
                 expired.add(number);
             }
         });

@@ -12,6 +12,7 @@
  *
  * <p>{@link io.aitta.tools.backup.BackupRepository} has the layout of the files, and says why concurrent runs are safe. The
  * layout is the same in a directory and in S3: only the {@link io.aitta.tools.backup.BackupStorage} differs, which
- * {@code io.aitta.tools.s3} implements for S3. docs/operating/backup.md describes usage and limits.
+ * {@code io.aitta.tools.s3} implements for S3. {@code EncryptedStorage} wraps either one, and is the only place that
+ * encrypts and authenticates. docs/operating/backup.md describes usage and limits.
  */
 package io.aitta.tools.backup;

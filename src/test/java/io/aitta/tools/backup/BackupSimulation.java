@@ -108,11 +108,13 @@ final class BackupSimulation implements AutoCloseable {
     private boolean isDamaged;
     private boolean needsOperator;
 
-    BackupSimulation(long seed, Bug bug, Path temporary) {
+    BackupSimulation(long seed, Bug bug, Path temporary) throws IOException {
         // Consecutive seeds give java.util.Random similar first numbers.
         this.random = new Random(seed * 0x9E3779B97F4A7C15L);
         this.bug = bug;
-        this.world = new BackupWorld(temporary);
+        boolean isEncrypted = bug == Bug.NONE && seed % 3 == 0;
+        this.world = new BackupWorld(
+                temporary, isEncrypted ? Optional.of(BackupWorld.newKeys(temporary)) : Optional.empty());
         this.rollsBack = random.nextInt(3) > 0;
         this.isScheduled = seed % 2 == 0 && bug != Bug.BATCHES_ARE_NOT_CHAINED;
         this.keep = isScheduled && random.nextBoolean() ? OptionalInt.of(1 + random.nextInt(4)) : OptionalInt.empty();

@@ -11,6 +11,7 @@ import io.aitta.tools.backup.ContinuousBackup.Tuning;
 import io.aitta.tools.backup.Manifest.Scope;
 import io.aitta.tools.backup.restore.Restore;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -35,7 +36,7 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     record Restored(Map<String, Map<String, String>> content, List<String> warnings) {}
 
     final SimulatedStorage storage = new SimulatedStorage();
-    final BackupRepository repository = new BackupRepository(storage);
+    final BackupRepository repository;
     final ContinuousBackupTest.Events events = new ContinuousBackupTest.Events();
     final Path temporary;
 
@@ -69,6 +70,12 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     private final List<ContinuousBackup> processes = new ArrayList<>();
 
     BackupWorld(Path temporary) {
+        this(temporary, Optional.empty());
+    }
+
+    /** @param keys empty for backups that are not encrypted */
+    BackupWorld(Path temporary, Optional<BackupKeys> keys) {
+        this.repository = new BackupRepository(keys.isPresent() ? new EncryptedStorage(storage, keys.get()) : storage);
         this.temporary = temporary;
         node.create("a");
     }
@@ -225,5 +232,12 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     @Override
     public List<Partition> partitionsWithLoad(Optional<String> table) {
         return sizes;
+    }
+
+    /** Creates a key file with a new name. */
+    static BackupKeys newKeys(Path directory) throws IOException {
+        Path file = Files.createTempDirectory(directory, "keys").resolve("backup.key");
+        BackupKeys.create(file);
+        return new BackupKeys(file);
     }
 }

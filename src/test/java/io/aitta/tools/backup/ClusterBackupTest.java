@@ -56,9 +56,12 @@ class ClusterBackupTest {
 
     @Test
     void aNewClusterGetsTablesDatabasesScriptsAndUsers() throws IOException {
+        String encrypted = dir.resolve("encrypted") + " --backup-key-file " + dir.resolve("backup.key");
         try (var node = start()) {
             fill(node);
             backUp(node);
+            run(node, "backup key create " + dir.resolve("backup.key"));
+            run(node, "backup create " + encrypted);
             run(node, "user revoke app");
             var again = as(admin, node, "restore " + backups + " --overwrite");
             assertThat(again.err()).contains("users are not restored into their own cluster");
@@ -70,13 +73,27 @@ class ClusterBackupTest {
                     .fails(3, "each cluster needs a directory or prefix of its own\n");
             createUser(node, "reader", "admin");
 
-            var restored = as(admin, node, "restore " + backups);
+            var untrusted = as(admin, node, "restore " + backups);
+            assertThat(untrusted.out()).contains("2 keys", "left out 2 users");
+            assertThat(untrusted.err()).contains("not encrypted", "--resume --with-users. It has: app, reader");
+            assertThat(untrusted.status()).isEqualTo(1);
+            assertThat(run(node, "user list")).doesNotContain("app");
+            as(admin, node, "restore " + backups + " --resume --with-users");
+            assertThat(run(node, "user list")).contains("app");
+
+            run(node, "user revoke app");
+            var restored = as(admin, node, "restore " + backups + " --overwrite --with-users");
 
             assertThat(restored.out())
                     .as(restored.err())
                     .contains("2 keys", "3 tables, 5 scripts, 1 user from backup 2");
             assertThat(restored.err()).contains("user 'reader' is not restored").doesNotContain("'app'");
             assertThat(restored.status()).isEqualTo(1);
+            hasEverything(node);
+
+            run(node, "user revoke app");
+            run(node, "user revoke reader");
+            assertThat(run(node, "restore " + encrypted + " --overwrite")).contains("5 scripts, 2 users from backup 1");
             hasEverything(node);
         }
     }

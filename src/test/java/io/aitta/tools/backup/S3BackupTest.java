@@ -121,6 +121,36 @@ class S3BackupTest extends BackupFixture {
     }
 
     @Test
+    void anEncryptedBackupOfSeveralPartsIsRestoredOnlyWithItsKey(@TempDir Path directory) {
+        createFilled("t", 1, 1);
+        var random = new SplittableRandom(1);
+        for (int i = 0; i < 9; i++) {
+            var value = new byte[S3Storage.PART_BYTES / 8];
+            random.nextBytes(value);
+            aitta.client()
+                    .table("t")
+                    .set(ByteString.copyFromUtf8("large-" + i), ByteString.copyFrom(value))
+                    .await();
+        }
+        Path keys = directory.resolve("backup.key");
+        String encrypted = url + " -t t --backup-key-file " + keys;
+        succeeds("backup key create " + keys);
+        succeeds("backup create " + encrypted);
+        succeeds("backup key rotate " + keys);
+        put("t", "key-0", "after the rotation");
+        assertThat(succeeds("backup create " + encrypted)).contains("1 changes");
+
+        assertThat(s3.keys(prefix))
+                .filteredOn(key -> !key.endsWith("/encrypted"))
+                .allMatch(key -> new String(s3.get(key), 0, 8).equals("AITTAEN1"));
+        assertThat(shell().runLine("restore " + url).err()).contains("is encrypted; give its key file");
+        var restored = shell("AITTA_BACKUP_KEY_FILE", keys.toString())
+                .runLine("--timeout 60s restore " + url + " -t t --as copy");
+        assertThat(restored.status()).as(restored.err()).isZero();
+        assertThat(content("copy")).isEqualTo(content("t"));
+    }
+
+    @Test
     void aContinuousBackupIsMergedAndResumed() throws IOException {
         createFilled("t", 2, 100);
         var options = new ContinuousBackup.Options(Manifest.Scope.of("t"), Duration.ofSeconds(1), Optional.empty());

@@ -21,7 +21,18 @@ import picocli.CommandLine;
 class BadInputTest {
     /** Commands that do nothing by themselves. */
     private static final Set<String> HEADINGS = Set.of(
-            "table", "node", "partition", "region", "meta", "backup", "inspect", "user", "token", "upgrade", "config");
+            "table",
+            "node",
+            "partition",
+            "region",
+            "meta",
+            "backup",
+            "backup key",
+            "inspect",
+            "user",
+            "token",
+            "upgrade",
+            "config");
 
     private final Shell shell = new Shell("127.0.0.1:1");
 
@@ -47,6 +58,12 @@ class BadInputTest {
                 wrong("backup create d --follow --keep 7", "use --retention instead of --keep"),
                 wrong("backup create d --follow --retention 7", "--retention is at least 1h, such as 7d, not 7s"),
                 wrong("backup create d --follow --interval 1h", "--interval is 100ms to 1m, not 1h"),
+                wrong(
+                        "backup list d --backup-key-file /no/such",
+                        "(or AITTA_BACKUP_KEY_FILE): file error: there is no"),
+                wrong("backup list d --backup-key-file /dev/null", "is not a backup key file: it has no key"),
+                wrong("backup key create /dev/null", "'/dev/null' exists, and backups may need its keys"),
+                wrong("restore d --tables-only --with-users", "restore no users; leave out --with-users"),
                 wrong("backup search d --from yesterday", "--from is a time in UTC, such as 2026-11-20T10:15:00Z"),
                 wrong("serve --data-dir ''", "the name of a file or directory is missing"),
                 wrong("set a --file /no/such", "aitta set: there is no file '/no/such'"),

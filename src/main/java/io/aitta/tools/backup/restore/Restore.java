@@ -42,6 +42,7 @@ public final class Restore {
      *     count from the backup
      * @param overwrite whether to replace tables that have data, and the loads of an unfinished restore
      * @param temporary the directory for temporary files
+     * @param withUsers whether to restore the users even if the backup is not authenticated
      */
     public record Options(
             Scope scope,
@@ -51,7 +52,8 @@ public final class Restore {
             OptionalLong batch,
             OptionalInt partitions,
             boolean overwrite,
-            Path temporary) {
+            Path temporary,
+            boolean withUsers) {
         public static final Options DEFAULT = new Options(
                 Scope.CLUSTER,
                 Optional.empty(),
@@ -61,22 +63,38 @@ public final class Restore {
                 OptionalInt.empty(),
                 false,
                 Path.of(System.getProperty("java.io.tmpdir")));
+
+        /** The options of a restore that takes users only from an authenticated backup. */
+        public Options(
+                Scope scope,
+                Optional<String> as,
+                OptionalInt number,
+                OptionalLong untilMillis,
+                OptionalLong batch,
+                OptionalInt partitions,
+                boolean overwrite,
+                Path temporary) {
+            this(scope, as, number, untilMillis, batch, partitions, overwrite, temporary, false);
+        }
     }
 
     /**
      * The result of a restore.
      *
      * @param number the number of the backup that was restored
+     * @param startedMillis when that backup began, in Unix milliseconds
      * @param logUntilMillis the time before which all writes were restored with the help of a continuous backup's log,
      *     in Unix milliseconds; 0 if no log was used
      * @param expired the number of keys that were left out because they had expired
      * @param replacedEarlier the number of tables that the interrupted restore had replaced; their keys are not counted
-     * @param usersLeftOut the number of the backup's users that another cluster than their own has rejected
+     * @param usersLeftOut the number of the backup's users that another cluster than their own has rejected, or that
+     *     are not authenticated
      * @param warnings a message for each thing that could not be restored as it was, such as a user or a number of
      *     replicas
      */
     public record Result(
             int number,
+            long startedMillis,
             long logUntilMillis,
             List<Restored> tables,
             long rows,
@@ -209,6 +227,7 @@ public final class Restore {
                 tables.forEach(this::awaitIndexes);
                 return new Result(
                         plan.backup().number(),
+                        plan.backup().startedMillis(),
                         plan.logUntilMillis(),
                         restored,
                         meter.keys() - loads.count(RowEncoder::expiredButWritten),
@@ -322,7 +341,7 @@ public final class Restore {
         }
         // Restore the users last, so that applications are kept out until their data is there.
         var users = new UserRestore(target, warnings::add, this::canStopped);
-        users.restore(data.users(), manifest.clusterId());
+        users.restore(data.users(), manifest.clusterId(), repository.isEncrypted() || options.withUsers());
         if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
             omissions.ofUsers(data.users());
         }

@@ -324,6 +324,11 @@ final class RestorePlanner implements Closeable {
             Head head, Manifest base, List<Manifest> copies, LogEnd end, Consumer<TableBackup> checkEarly)
             throws IOException {
         rejectIfPartial(base);
+        if (!base.clusterId().equals(head.checkpoint().clusterId())) {
+            throw new BackupException.Corrupt("backup " + base.number() + " is of cluster " + base.clusterId()
+                    + ", but the log is of cluster " + head.checkpoint().clusterId()
+                    + ", so the files of two locations were mixed");
+        }
         var inBase = tablesOf(base);
         for (var logged : head.ofGroup().tables().orElseThrow()) {
             base.table(logged.name(), logged.definition().epoch())

@@ -1,10 +1,12 @@
 package io.aitta.tools.backup.restore;
 
 import io.aitta.client.AittaException;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.User;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /** Creates the users of a backup in another cluster, and counts them. For one use by one thread. */
 final class UserRestore {
@@ -21,13 +23,23 @@ final class UserRestore {
         this.canStopped = canStopped;
     }
 
-    /** @param fromCluster the id of the cluster that was backed up */
-    void restore(List<User> users, String fromCluster) {
+    /**
+     * @param fromCluster the id of the cluster that was backed up
+     * @param isTrusted whether the backup is authenticated, or the operator has asked for its users
+     */
+    void restore(List<User> users, String fromCluster, boolean isTrusted) {
         if (!users.isEmpty() && target.isOrWas(fromCluster)) {
             warnings.accept("users are not restored into their own cluster, where revoked tokens would work again");
             return;
         }
         wanted = users.size();
+        if (!users.isEmpty() && !isTrusted) {
+            warnings.accept("users are not restored, because the backup is not encrypted, and anybody who can write to"
+                    + " its location may have added or changed one. If you trust it, repeat the command with --resume"
+                    + " --with-users. It has: "
+                    + OutsideText.line(users.stream().map(User::getName).collect(Collectors.joining(", "))));
+            return;
+        }
         for (User user : users) {
             canStopped.run();
             try {
@@ -61,7 +73,7 @@ final class UserRestore {
         return restored;
     }
 
-    /** The number of users that the cluster has rejected. */
+    /** The number of users that the cluster has rejected, or that were not trusted. */
     int leftOut() {
         return wanted - restored;
     }

@@ -58,7 +58,8 @@ import picocli.CommandLine.Parameters;
             BackupCommand.DescribeCommand.class,
             BackupShowCommand.class,
             BackupSearchCommand.class,
-            BackupSalvageCommand.class
+            BackupSalvageCommand.class,
+            BackupKeyCommand.class
         })
 final class BackupCommand extends CommandGroup {
     static final String LOCATION = "A directory, or s3://BUCKET/PREFIX.";
@@ -72,11 +73,14 @@ final class BackupCommand extends CommandGroup {
         @Parameters(index = "0", paramLabel = "LOCATION", description = LOCATION)
         private String location;
 
+        @Mixin
+        private BackupLocationMixin locations;
+
         abstract int run(BackupRepository backups) throws IOException;
 
         @Override
         public final Integer call() {
-            try (var backups = BackupLocations.open(location, io().environment())) {
+            try (var backups = locations.open(location, io().environment())) {
                 return run(backups);
             } catch (BackupException | IOException e) {
                 throw failed(e);
@@ -110,6 +114,7 @@ final class BackupCommand extends CommandGroup {
                 "  aitta backup create /backups/shop",
                 "  aitta backup create s3://backups/shop --keep 7",
                 "  aitta backup create s3://backups/shop --follow --retention 7d",
+                "  aitta backup create s3://backups/shop --backup-key-file /etc/aitta/backup.key",
                 "  aitta backup create /backups/users --table users",
                 "  aitta backup create /backups/shop --full",
                 "  aitta backup create /backups/shop --resume"
@@ -122,6 +127,9 @@ final class BackupCommand extends CommandGroup {
 
         @Parameters(paramLabel = "LOCATION", description = LOCATION + " Each cluster needs its own.")
         private String location;
+
+        @Mixin
+        private BackupLocationMixin locations;
 
         @Option(
                 names = "--keep",
@@ -170,7 +178,7 @@ final class BackupCommand extends CommandGroup {
                 Numbers.checkWithin("--keep", keep, 1, MAX_KEEP);
             }
             checkFollowOptions();
-            try (var backups = BackupLocations.open(location, io().environment())) {
+            try (var backups = locations.open(location, io().environment())) {
                 if (follow) {
                     return follow(backups);
                 }
@@ -308,14 +316,15 @@ final class BackupCommand extends CommandGroup {
             description = {
                 "Reads all backups in a location and reports what is corrupt or missing.",
                 "It also reads the log of changes, and checks that each batch continues the one before. The exit "
-                        + "code is 3 if there is a problem. This needs no cluster.",
+                        + "code is 3 if there is a problem. With a key file, it authenticates the files, and names the "
+                        + "old keys that the location no longer needs. This needs no cluster.",
                 "--deep adds a restore drill. It replays the newest full backup, and then the previous one with the log. "
                         + "Both must give the digest that the newest one has recorded for each partition. The exit code is "
                         + "1 if something cannot be compared.",
                 S3_HELP
             },
             footerHeading =
-                    "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\",\"drill\":{\"base\",\"full\",\"partitions\",\"keys\",\"problems\":[..],\"skipped\":[..]}}; interrupted is true if there is an unfinished backup",
+                    "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\",\"unused_keys\":[..],\"drill\":{\"base\",\"full\",\"partitions\",\"keys\",\"problems\":[..],\"skipped\":[..]}}; interrupted is true if there is an unfinished backup",
             footer = {"  aitta backup verify /backups/shop", "  aitta backup verify s3://backups/shop --deep"})
     static final class VerifyCommand extends BackupFilesCommand {
         @Option(names = "--deep", description = "Also replay the backups, and compare the digests.")
@@ -354,7 +363,11 @@ final class BackupCommand extends CommandGroup {
                     Text.count(report.backups(), "backup") + ", " + Text.count(report.files(), "file") + ", "
                             + ByteSizes.approximate(report.bytes()) + ": "
                             + (problems == 0 ? "no corruption found" : Text.count(problems, "problem"))
-                            + drill.map(VerifyCommand::describe).orElse(""),
+                            + drill.map(VerifyCommand::describe).orElse("")
+                            + (report.unusedKeys().isEmpty()
+                                    ? ""
+                                    : "; old keys that this location no longer needs: "
+                                            + String.join(", ", report.unusedKeys())),
                     () -> {
                         ObjectNode json = Json.of(report);
                         drill.ifPresent(found -> json.set("drill", Json.of(found)));

@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** Makes a backup from the store of a node that cannot start. */
@@ -50,10 +51,13 @@ final class BackupSalvageCommand extends CliCommand {
             description = BackupCommand.LOCATION + " It must have no backups.")
     private String location;
 
+    @Mixin
+    private BackupLocationMixin locations;
+
     @Override
     @SuppressWarnings("try")
     public Integer call() {
-        try (var backups = BackupLocations.open(location, io().environment());
+        try (var backups = locations.open(location, io().environment());
                 var locked = StoppedNode.open(dataDir);
                 var tables = StoredTables.open(dataDir)) {
             return salvage(tables, backups);

@@ -37,8 +37,8 @@ import picocli.CommandLine.Parameters;
             "This can be another cluster, with other numbers of partitions. Tables get "
                     + "their old options and search indexes. A table that has data is rejected, unless --overwrite allows the "
                     + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
-            "Users are restored only into another cluster, and never replace a user of the same name. The exit "
-                    + "code is 1 if everything else is restored, but that cluster has rejected a user.",
+            "Users are restored only into another cluster, and never replace a user of the same name. If the backup is "
+                    + "not encrypted, they also need --with-users. The exit code is 1 if everything else is restored, but a user is left out.",
             "Each table is loaded beside the existing one, so the nodes need space for both. No table is replaced until all are "
                     + "loaded and verified, so a corrupt file changes nothing. If the log of a continuous backup lacks changes that "
                     + "are needed, the command fails, and names a state that can be restored.",
@@ -47,7 +47,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading =
                 """
-        JSON: {"number","log_until_millis","rows","bytes","expired","replaced_earlier","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","started_millis","log_until_millis","rows","bytes","expired","replaced_earlier","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -64,6 +64,9 @@ final class RestoreCommand extends AdminCliCommand {
 
     @Parameters(paramLabel = "LOCATION", description = BackupCommand.LOCATION)
     private String location;
+
+    @Mixin
+    private BackupLocationMixin locations;
 
     @Option(names = "--as", paramLabel = "NAME", description = "The new name of the table; needs --table.")
     private @Nullable String as;
@@ -105,6 +108,13 @@ final class RestoreCommand extends AdminCliCommand {
     private boolean tablesOnly;
 
     @Option(
+            names = "--with-users",
+            description =
+                    "Restore the users although the backup is not encrypted, so that anybody who can write to its "
+                            + "location may have added an administrator.")
+    private boolean withUsers;
+
+    @Option(
             names = "--temp-dir",
             paramLabel = "DIR",
             description =
@@ -118,6 +128,9 @@ final class RestoreCommand extends AdminCliCommand {
     int execute() {
         if (as != null && tableOption().isEmpty()) {
             throw CommandException.badInput("--as goes with --table: name the table that gets the new name");
+        }
+        if (withUsers && (tablesOnly || tableOption().isPresent())) {
+            throw CommandException.badInput("--table and --tables-only restore no users; leave out --with-users");
         }
         if (partitions != null) {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
@@ -134,8 +147,9 @@ final class RestoreCommand extends AdminCliCommand {
                 hasBatch ? OptionalLong.of(Long.parseLong(withBatch.group(2))) : OptionalLong.empty(),
                 partitions == null ? OptionalInt.empty() : OptionalInt.of(partitions),
                 overwrite,
-                temporary);
-        try (var backups = BackupLocations.open(location, io().environment())) {
+                temporary,
+                withUsers);
+        try (var backups = locations.open(location, io().environment())) {
             return restore(backups, options);
         } catch (BackupException | IOException e) {
             throw BackupCommand.failed(e);
@@ -194,7 +208,7 @@ final class RestoreCommand extends AdminCliCommand {
                         + result.number()
                         + (result.logUntilMillis() > 0
                                 ? " and its log until " + Instant.ofEpochMilli(result.logUntilMillis())
-                                : "")
+                                : " of " + Instant.ofEpochMilli(result.startedMillis()))
                         + (result.usersLeftOut() > 0 ? ", left out " + Text.count(result.usersLeftOut(), "user") : "")
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "")
                         + (result.replacedEarlier() > 0

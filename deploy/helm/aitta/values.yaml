@@ -84,6 +84,8 @@ serviceMonitor:
 backup:
   # s3://BUCKET/PREFIX, which no other installation writes to. Empty: no backups.
   location: ""
+  # A Secret with the key "backup.key", from `aitta backup key create`. Empty: the backups are not encrypted.
+  keySecret: ""
   # true: a Deployment ships all changes every 2 s, and any time within `retention` can be restored.
   # false: a CronJob makes backups by `schedule` and `keep`.
   follow: false
@@ -98,6 +100,8 @@ backup:
 restore:
   # s3://BUCKET/PREFIX. `helm install` restores this backup into the new cluster. Upgrades ignore it.
   location: ""
+  # The backup.keySecret of that backup. Empty: it is not encrypted, and its users need --with-users in extraArgs.
+  keySecret: ""
   # More arguments for `aitta restore`, such as [--until, "2026-11-20T10:15:00Z"].
   extraArgs: []
 

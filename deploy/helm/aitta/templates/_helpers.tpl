@@ -122,6 +122,9 @@ spec:
       env:
         - {name: AITTA_ENDPOINTS, value: "{{ include "aitta.service" .root }}:7400"}
         {{- include "aitta.credentials" .root | nindent 8 }}
+        {{- if .keySecret }}
+        - {name: AITTA_BACKUP_KEY_FILE, value: /etc/aitta-backup/backup.key}
+        {{- end }}
         {{- with $values.jobs.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -134,6 +137,10 @@ spec:
         - {name: tmp, mountPath: /tmp}
         {{- if $values.security.enabled }}
         - {name: credentials, mountPath: /etc/aitta, readOnly: true}
+        {{- end }}
+        {{- if .keySecret }}
+        # Without subPath, so that a rotated key reaches a running pod.
+        - {name: backup-key, mountPath: /etc/aitta-backup, readOnly: true}
         {{- end }}
         {{- with $values.jobs.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
@@ -148,6 +155,10 @@ spec:
         sources:
           - secret: {name: {{ $values.security.tlsSecret | quote }}, items: [{key: ca.crt, path: ca.crt}]}
           - secret: {name: {{ $values.security.tokensSecret | quote }}, items: [{key: admin-token, path: admin-token}]}
+    {{- end }}
+    {{- with .keySecret }}
+    - name: backup-key
+      secret: {secretName: {{ . | quote }}, defaultMode: 0440, items: [{key: backup.key, path: backup.key}]}
     {{- end }}
     {{- with $values.jobs.extraVolumes }}
     {{- toYaml . | nindent 4 }}

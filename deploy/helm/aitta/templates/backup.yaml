@@ -14,7 +14,7 @@ spec:
   selector:
     matchLabels: {{- include "aitta.followLabels" . | nindent 6 }}
   template:
-    {{- include "aitta.jobPod" (dict "root" . "s3" true "follows" true "command" (concat $command .Values.backup.extraArgs)) | nindent 4 }}
+    {{- include "aitta.jobPod" (dict "root" . "s3" true "keySecret" .Values.backup.keySecret "follows" true "command" (concat $command .Values.backup.extraArgs)) | nindent 4 }}
 {{- else if .Values.backup.location }}
 {{- $command := list "aitta" "backup" "create" .Values.backup.location (printf "--keep=%d" (int .Values.backup.keep)) -}}
 apiVersion: batch/v1
@@ -32,5 +32,5 @@ spec:
     spec:
       backoffLimit: 2
       template:
-        {{- include "aitta.jobPod" (dict "root" . "s3" true "command" (concat $command .Values.backup.extraArgs)) | nindent 8 }}
+        {{- include "aitta.jobPod" (dict "root" . "s3" true "keySecret" .Values.backup.keySecret "command" (concat $command .Values.backup.extraArgs)) | nindent 8 }}
 {{- end }}

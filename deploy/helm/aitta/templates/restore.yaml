@@ -16,5 +16,5 @@ spec:
   # A second attempt would be rejected, because it would need --resume.
   backoffLimit: 0
   template:
-    {{- include "aitta.jobPod" (dict "root" . "s3" true "command" (concat $command .Values.restore.extraArgs)) | nindent 4 }}
+    {{- include "aitta.jobPod" (dict "root" . "s3" true "keySecret" .Values.restore.keySecret "command" (concat $command .Values.restore.extraArgs)) | nindent 4 }}
 {{- end }}

@@ -283,6 +283,31 @@ class ChartTest {
     }
 
     @Test
+    void backupAndRestoreEachGetTheirOwnKeyFile() throws Exception {
+        for (boolean follows : List.of(false, true)) {
+            var objects = render(
+                    """
+                    backup: {location: 's3://backups/new', keySecret: new-key, follow: %s}
+                    restore: {location: 's3://backups/old', keySecret: old-key}
+                    """
+                            .formatted(follows));
+            var secrets = Map.of(
+                    follows ? "Deployment shop-backup" : "CronJob shop-backup",
+                    "new-key",
+                    "Job shop-restore",
+                    "old-key");
+            secrets.forEach((name, secret) -> {
+                JsonNode pod = objects.get(name).findValue("template");
+                assertThat(pod.findValuesAsText("secretName")).containsExactly(secret);
+                assertThat(pod.findValuesAsText("mountPath")).contains("/etc/aitta-backup");
+                assertThat(pod.findValue("env").toString())
+                        .contains("AITTA_BACKUP_KEY_FILE", "/etc/aitta-backup/backup.key");
+            });
+            assertThat(objects.get(NODES).toString()).doesNotContain("new-key", "old-key");
+        }
+    }
+
+    @Test
     void jobsMayConnectToNodesAndToS3ButGetNoRequestsAndNoPrivateKey() throws Exception {
         var objects = render(EVERYTHING);
         JsonNode backup = objects.get("CronJob shop-backup").findValue("template");

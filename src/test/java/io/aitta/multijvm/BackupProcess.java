@@ -45,6 +45,11 @@ final class BackupProcess implements AutoCloseable {
         return location;
     }
 
+    /** A shell with access to the cluster and the location. */
+    Shell shell() {
+        return shell;
+    }
+
     /** What the process has printed so far. */
     String printed() {
         return process.output() + process.errors();

@@ -179,11 +179,9 @@ final class Bank {
      * @param time a time that the continuous backup in {@code location} has reached
      * @return the restored balances, by account
      */
-    static Map<String, String> restore(
-            Cluster cluster, AittaClient client, String location, String table, Instant time) {
-        var result = new Shell(cluster.endpoints())
-                .runLine("--timeout 3m restore %s --table %s --as %s --partitions 1 --overwrite --until %s"
-                        .formatted(location, table, RESTORED_TABLE, time));
+    static Map<String, String> restore(Shell shell, AittaClient client, String location, String table, Instant time) {
+        var result = shell.runLine("--timeout 3m restore %s --table %s --as %s --partitions 1 --overwrite --until %s"
+                .formatted(location, table, RESTORED_TABLE, time));
         assertThat(result.status()).as(result.err()).isZero();
         assertThat(result.err()).doesNotContain("parts of transactions");
         var balances = read(client.table(RESTORED_TABLE), ACCOUNTS);

@@ -21,7 +21,7 @@ import picocli.CommandLine.Spec;
         usageHelpWidth = 100,
         description = {
             "Runs four nodes with production JVM settings and the Helm chart's memory, under a mixed load and random "
-                    + "faults. The load has transactions across partitions, a search index and a continuous backup. "
+                    + "faults. The load has transactions across partitions, a search index and an encrypted continuous backup. "
                     + "Beside the nodes, it runs the simulators with fresh seeds.",
             "Each round creates a table, checks the history of its clients and the backup, restores and merges the table, "
                     + "drops it, and samples the nodes. The run fails if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "

@@ -119,8 +119,15 @@ final class SoakCluster implements AutoCloseable {
         applications.add(new SoakApplication(List.of(survivor), LASTING_TABLE, new Random(random.nextLong())));
         applications.add(new SoakApplication(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong())));
         var location = directory.resolve(DATA).resolve("backup");
-        try (var backup =
-                new BackupProcess(cluster, location.toString(), Map.of(), directory.resolve("logs"), TIMEOUT)) {
+        String keys = directory.resolve(DATA).resolve("backup.key").toString();
+        var created = new Shell(cluster.endpoints()).run("backup", "key", "create", keys);
+        assertThat(created.status()).as(created.err()).isZero();
+        try (var backup = new BackupProcess(
+                cluster,
+                location.toString(),
+                Map.of("AITTA_BACKUP_KEY_FILE", keys),
+                directory.resolve("logs"),
+                TIMEOUT)) {
             backup.awaitRestorable(Instant.now());
             var lastRound = Duration.ZERO;
             for (int round = 1; round == 1 || isTimeLeftFor(lastRound); round++) {
@@ -238,7 +245,7 @@ final class SoakCluster implements AutoCloseable {
 
     private void verifyBackup(BackupProcess backup, String table, Instant time) {
         backup.drill();
-        backup.allowGapDuring(() -> Bank.restore(cluster, admin, backup.location(), table, time));
+        backup.allowGapDuring(() -> Bank.restore(backup.shell(), admin, backup.location(), table, time));
         log.say("%s: the restore drill has passed, and a restore to %s has the bank's total", table, time);
     }
 

@@ -16,6 +16,7 @@ import io.aitta.tools.backup.ContinuousBackup;
 import io.aitta.tools.backup.Manifest;
 import io.aitta.tools.backup.Manifest.Scope;
 import io.aitta.tools.backup.RestorableRanges;
+import io.aitta.tools.cli.Shell;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -86,8 +87,12 @@ class TransactionsIT {
         var states = new HashSet<Map<String, String>>();
         stage.random()
                 .longs(RESTORES, range.fromMillis(), range.toMillis())
-                .forEach(millis -> states.add(
-                        Bank.restore(cluster, client, location.toString(), TABLE, Instant.ofEpochMilli(millis))));
+                .forEach(millis -> states.add(Bank.restore(
+                        new Shell(cluster.endpoints()),
+                        client,
+                        location.toString(),
+                        TABLE,
+                        Instant.ofEpochMilli(millis))));
         stage.say(
                 "%d restores between %s have the right total, and %d different states", RESTORES, range, states.size());
         assertThat(states).hasSizeGreaterThan(1);

@@ -93,6 +93,7 @@
           <includes>
             <include>io/aitta/client/**</include>
             <include>io/aitta/common/Backoff.*</include>
+            <include>io/aitta/common/KeyFiles.*</include>
             <include>io/aitta/common/KeyHash.*</include>
             <include>io/aitta/common/Slot*</include>
             <include>io/aitta/common/TrustFile.*</include>
@@ -137,6 +138,7 @@
               <includes>
                 <include>io/aitta/client/**</include>
                 <include>io/aitta/common/Backoff.*</include>
+                <include>io/aitta/common/KeyFiles.*</include>
                 <include>io/aitta/common/KeyHash.*</include>
                 <include>io/aitta/common/Slot*</include>
                 <include>io/aitta/common/TrustFile.*</include>

@@ -36,6 +36,22 @@ tests:
               description: "Look at the output of the Deployment or of aitta-backup-follow.service."
               runbook: docs/operating/backup.md#continuous-backup
 
+  - name: a token that expires in 14 days and one hour, in the file of one node
+    interval: 5m
+    input_series:
+      - {series: 'aitta_token_expiry_timestamp_seconds{instance="n1"}', values: 1213200x24}
+      - {series: 'aitta_token_expiry_timestamp_seconds{instance="n2"}', values: 0x24}
+    alert_rule_test:
+      - {eval_time: 55m, alertname: AittaTokenExpiresSoon, exp_alerts: []}
+      - eval_time: 90m
+        alertname: AittaTokenExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: A token expires within 14 days, or has expired
+              description: "aitta check names the user. Rotate its token, or revoke the user."
+              runbook: docs/operating/security.md#rotate-or-revoke-a-token
+
   - name: a cluster that is never backed up
     interval: 5m
     input_series:

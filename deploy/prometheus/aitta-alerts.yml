@@ -229,6 +229,15 @@ groups:
           description: "New connections fail from then on."
           runbook: docs/operating/troubleshooting.md#certificate-expired
 
+      - alert: AittaTokenExpiresSoon
+        expr: min(aitta_token_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A token expires within 14 days, or has expired"
+          description: "aitta check names the user. Rotate its token, or revoke the user."
+          runbook: docs/operating/security.md#rotate-or-revoke-a-token
+
       - alert: AittaUnusableSecurityFile
         expr: aitta_security_unusable_files > 0
         for: 5m

@@ -14,8 +14,11 @@ export interface ConnectOptions {
    * node is noticed after 15 s, so a shorter timeout makes calls fail meanwhile.
    */
   timeoutMs?: number;
-  /** True to trust the default authorities, or the PEM certificates of those to trust. */
-  tls?: boolean | { ca: string | Buffer };
+  /**
+   * True to trust the default authorities, or PEM: `ca` has those to trust. `cert` and `key` identify the user if there is
+   * no token; create a new client when the certificate has been renewed.
+   */
+  tls?: boolean | { ca?: string | Buffer; cert?: string | Buffer; key?: string | Buffer };
   /** The name that the certificates of all nodes must have. By default the host of the first endpoint. */
   serverName?: string;
   /** An access token, or a function that returns the current one. */
@@ -80,7 +83,8 @@ export class Connection {
   }
 
   private constructor(target: string, name: string, port: string, { timeoutMs = 30_000, tls, token }: ConnectOptions) {
-    const credentials = tls ? grpc.credentials.createSsl(tls === true ? null : Buffer.from(tls.ca)) : grpc.credentials.createInsecure();
+    const [ca, key, cert] = typeof tls === 'object' ? [tls.ca, tls.key, tls.cert].map((pem) => (pem === undefined ? null : Buffer.from(pem))) : [];
+    const credentials = tls ? grpc.credentials.createSsl(ca, key, cert) : grpc.credentials.createInsecure();
     const options = {
       ...CHANNEL_OPTIONS,
       'grpc.default_authority': `${name}:${port}`,

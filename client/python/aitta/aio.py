@@ -39,6 +39,8 @@ class Client:
     tls: True to trust gRPC's default authorities, or the path of a PEM file with those to trust.
     server_name: the name that the certificates of all nodes must have. By default the host of the first endpoint.
     token: an access token, or a function that returns the current one without blocking.
+    certificate: the paths of two PEM files, a client certificate and its key, which identify the user if there is no
+        token. Implies TLS. They are read once, so create a new client when the certificate has been renewed.
     """
 
     def __init__(
@@ -49,19 +51,22 @@ class Client:
         tls: bool | str | os.PathLike[str] = False,
         server_name: str | None = None,
         token: str | Callable[[], str] | None = None,
+        certificate: tuple[str | os.PathLike[str], str | os.PathLike[str]] | None = None,
     ) -> None:
         hosts = core.split_endpoints(endpoints)
         target = core.target(hosts)
         options = [*core.CHANNEL_OPTIONS, ("grpc.default_authority", f"{server_name or hosts[0][0]}:{hosts[0][1]}")]
 
         trusted = None if isinstance(tls, bool) else Path(tls).read_bytes()
+        chain, key = [Path(file).read_bytes() for file in certificate] if certificate else (None, None)
         self._channels: list[Any] = []
 
         def open_channel(*more: tuple[str, int]) -> Any:
-            if tls is False:
+            if tls is False and not certificate:
                 channel = runtime.insecure_channel(target, [*options, *more])
             else:
-                channel = runtime.secure_channel(target, grpc.ssl_channel_credentials(trusted), [*options, *more])
+                credentials = grpc.ssl_channel_credentials(trusted, key, chain)
+                channel = runtime.secure_channel(target, credentials, [*options, *more])
             self._channels.append(channel)
             return channel
 

@@ -21,6 +21,9 @@ security:
   # A Secret with the token of the first administrator (admin-token), and a token file that has its hash (tokens).
   # Commands in the pods and the chart's Jobs use this token.
   tokensSecret: aitta-tokens
+  # A Secret with the authorities (ca.crt) whose client certificates identify users. They must be others than those of
+  # tlsSecret. Empty: clients use only tokens.
+  clientCaSecret: ""
 
 # More settings for the nodes, in the format of reference.conf. A change restarts the pods, one at a time.
 #   config: |

@@ -45,6 +45,9 @@ aitta.node.rejoin-if-removed = on
 aitta.security {
   token-file = /etc/aitta/tokens
   tls { certificate = /etc/aitta/tls.crt, key = /etc/aitta/tls.key }
+  {{- if .Values.security.clientCaSecret }}
+  tls.client-authorities = /etc/aitta/client-ca.crt
+  {{- end }}
   node-tls { certificate = /etc/aitta/tls.crt, key = /etc/aitta/tls.key, authorities = /etc/aitta/ca.crt }
 }
 {{- else }}

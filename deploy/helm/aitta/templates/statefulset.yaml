@@ -133,6 +133,9 @@ spec:
               {{- if .Values.security.enabled }}
               - secret: {name: {{ .Values.security.tokensSecret | quote }}}
               - secret: {name: {{ .Values.security.tlsSecret | quote }}}
+              {{- with .Values.security.clientCaSecret }}
+              - secret: {name: {{ . | quote }}, items: [{key: ca.crt, path: client-ca.crt}]}
+              {{- end }}
               {{- end }}
         - name: tmp
           emptyDir: {sizeLimit: 256Mi}

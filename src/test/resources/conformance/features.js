@@ -1,4 +1,4 @@
-// Each feature of the Node.js package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, WRITER and READER.
+// Each feature of the Node.js package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, CERT, KEY, WRITER and READER.
 // The process must exit by itself, which shows that a closed client leaves no timer or connection behind.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
@@ -177,6 +177,8 @@ test('errors', async (t) => {
   const reader = await tableOf(NODE, { ...SECURE, token: () => process.env.READER });
   equal(await reader.get('k'), null);
   await rejects(reader.set('k', 'v'), aitta.AccessDeniedError);
+  const app = await tableOf(NODE, { tls: { ...SECURE.tls, cert: readFileSync(process.env.CERT), key: readFileSync(process.env.KEY) } });
+  await rejects(app.set('k', 'v'), /the user 'app'/);
   await rejects((await tableOf(NODE, { ...SECURE, serverName: 'other.test', timeoutMs: 500 })).get('k'), aitta.UnavailableError);
   const dead = await tableOf(DEAD, { timeoutMs: 200 });
   await rejects(dead.watch(), aitta.UnavailableError);

@@ -1,4 +1,4 @@
-"""Each feature of the Python package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, WRITER and READER."""
+"""Each feature of the Python package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, CERT, KEY, WRITER and READER."""
 
 import asyncio
 import os
@@ -136,6 +136,8 @@ class Blocking(unittest.TestCase):
         with aitta.Client(NODE, tls=os.environ["CA"], token=lambda: os.environ["READER"]) as reader:
             self.assertIsNone(reader.table().get("k"))
             self.assertRaisesRegex(aitta.AccessDeniedError, "PERMISSION_DENIED", reader.table().set, "k", "v")
+        with aitta.Client(NODE, tls=os.environ["CA"], certificate=(os.environ["CERT"], os.environ["KEY"])) as app:
+            self.assertRaisesRegex(aitta.AccessDeniedError, "the user 'app'", app.table().set, "k", "v")
         with aitta.Client(NODE, server_name="other.test", timeout=0.5, **SECURE) as misled:
             self.assertRaises(aitta.UnavailableError, misled.table().get, "k")
         with aitta.Client(DEAD, timeout=0.2) as client:

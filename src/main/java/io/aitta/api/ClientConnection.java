@@ -3,6 +3,7 @@ package io.aitta.api;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.common.HostPort;
 import io.aitta.platform.security.ConnectionGate;
+import io.aitta.platform.security.TlsConnection;
 import java.net.InetSocketAddress;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -57,6 +58,11 @@ public final class ClientConnection implements AutoCloseable {
 
     public Account account() {
         return account;
+    }
+
+    /** See {@link ConnectionGate.Pass#watch}. */
+    public void watch(TlsConnection tls) {
+        pass.watch(tls);
     }
 
     /** See {@link ConnectionGate.Pass#handshakeDone}. */

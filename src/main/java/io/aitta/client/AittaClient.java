@@ -251,6 +251,19 @@ public final class AittaClient implements AutoCloseable {
         }
 
         /**
+         * Identifies the client by a certificate instead of a token, and enables TLS. Both files are read again for each
+         * new connection, so they can be renewed while the client runs. If a token is set too, the token decides.
+         *
+         * @param certificate a PEM file with the certificate, followed by any intermediate certificates
+         * @param key a PEM file with its key, in PKCS #8 and without a password
+         * @throws IllegalArgumentException if a file cannot be read
+         */
+        public Builder clientCertificate(Path certificate, Path key) {
+            credentials = credentials.withCertificate(certificate, key);
+            return this;
+        }
+
+        /**
          * Sends a token with every call, as {@code authorization: Bearer}. It is never printed. Enable TLS as well, or
          * the token is sent in plaintext.
          *

@@ -31,6 +31,9 @@ public enum Feature {
     /** Grants for key prefixes and the right to flush: in the users' records, and in the requests that replicas check. */
     KEY_GRANTS(6),
 
+    /** Users with a certificate instead of a token, and tokens that expire. Release 0.5.0 would accept those for ever. */
+    IDENTITIES(6),
+
     /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
     SUPERVISED_LOADS(6);
 

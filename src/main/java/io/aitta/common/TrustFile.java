@@ -12,6 +12,8 @@ import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.TrustManagerFactory;
@@ -38,19 +40,27 @@ public final class TrustFile extends X509ExtendedTrustManager {
     private static X509ExtendedTrustManager read(Path file) throws IOException, GeneralSecurityException {
         var store = KeyStore.getInstance(KeyStore.getDefaultType());
         store.load(null, null);
-        var blocks = CERTIFICATE.matcher(Files.readString(file, ISO_8859_1));
-        while (blocks.find()) {
-            var pem = new ByteArrayInputStream(blocks.group().getBytes(ISO_8859_1));
-            store.setCertificateEntry(
-                    "ca-" + store.size(),
-                    CertificateFactory.getInstance("X.509").generateCertificate(pem));
-        }
-        if (store.size() == 0) {
-            throw new CertificateException("the file has no certificate");
+        for (X509Certificate authority : certificates(file)) {
+            store.setCertificateEntry("ca-" + store.size(), authority);
         }
         var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         factory.init(store);
         return (X509ExtendedTrustManager) factory.getTrustManagers()[0];
+    }
+
+    /** Returns at least one certificate. */
+    static List<X509Certificate> certificates(Path file) throws IOException, CertificateException {
+        var certificates = new ArrayList<X509Certificate>();
+        var blocks = CERTIFICATE.matcher(Files.readString(file, ISO_8859_1));
+        while (blocks.find()) {
+            var pem = new ByteArrayInputStream(blocks.group().getBytes(ISO_8859_1));
+            certificates.add(
+                    (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(pem));
+        }
+        if (certificates.isEmpty()) {
+            throw new CertificateException("the file has no certificate");
+        }
+        return certificates;
     }
 
     private X509ExtendedTrustManager current() {

@@ -15,6 +15,15 @@ public final class UserSyntax {
     public static final String TOKEN_PREFIX = "aitta_";
 
     public static final String HASH_PREFIX = "sha256:";
+    public static final String COMMON_NAME_PREFIX = "CN=";
+    public static final String SPIFFE_PREFIX = "spiffe://";
+
+    /** The end of the year 9999. A larger number is a mistake, such as a time in microseconds. */
+    public static final long MAX_EXPIRY_MILLIS = 253_402_300_799_999L;
+
+    private static final int MAX_IDENTITY_CHARACTERS = 512;
+    private static final Pattern IDENTITY = Pattern.compile(
+            COMMON_NAME_PREFIX + "[^\\p{C}=]++|" + SPIFFE_PREFIX + "[a-z0-9._-]++(?:/[A-Za-z0-9._-]++)*+");
 
     private static final Pattern TOKEN = Pattern.compile(TOKEN_PREFIX + "[A-Za-z0-9_-]{43,}");
     private static final Pattern HASH = Pattern.compile(HASH_PREFIX + "[0-9a-f]{64}");
@@ -114,6 +123,17 @@ public final class UserSyntax {
         check(
                 HASH.matcher(hash).matches(),
                 "the hash of a token is '" + HASH_PREFIX + "' and 64 hex digits, as 'aitta token hash' prints it");
+    }
+
+    /** Checks the identity of a client certificate. Its prefixes differ from that of a token's hash. */
+    public static void checkIdentity(String identity) {
+        check(!TOKEN.matcher(identity).find(), "this is a token, not the identity of a certificate");
+        check(
+                identity.length() <= MAX_IDENTITY_CHARACTERS
+                        && IDENTITY.matcher(identity).matches(),
+                "the identity of a certificate is its SPIFFE id, such as 'spiffe://example.org/cart', or else its common"
+                        + " name without the rest of the subject, such as 'CN=cart'; at most "
+                        + MAX_IDENTITY_CHARACTERS + " characters");
     }
 
     /** Hides tokens that somebody has put where they do not belong, such as in the place of a name. */

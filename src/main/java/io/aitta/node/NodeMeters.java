@@ -18,6 +18,8 @@ import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.platform.health.Fault;
+import io.aitta.platform.security.Authorizer;
+import io.aitta.platform.security.TokenExpiries;
 import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
@@ -136,6 +138,14 @@ final class NodeMeters {
                     "use",
                     first.getUse());
         }
+    }
+
+    void ofTokens(Authorizer access) {
+        gauge(
+                "aitta.token.expiry.timestamp.seconds",
+                "When the first user's token expires or has expired, since 1970; 0 if no token expires",
+                access,
+                source -> TokenExpiries.earliest(source) / 1e3);
     }
 
     void ofSecurityFiles(Supplier<SecurityReport> report) {

@@ -116,6 +116,7 @@ record Reporting(
         meters.ofServers(frontend.admission(), replicas, storage.journal(), frontend.health()::isReady);
         frontend.servers().redis().ifPresent(meters::ofRedis);
         meters.ofCertificates(base.security()::certificates);
+        meters.ofTokens(base.security().protection().access());
         meters.ofSecurityFiles(base::filesReport);
         meters.ofReplicas(replicas, resources.elections());
         meters.ofScans(data.bulkReads());

@@ -11,6 +11,7 @@ import io.aitta.Programs;
 import io.aitta.platform.config.Settings;
 import io.aitta.platform.security.Handshake;
 import io.aitta.platform.security.Security;
+import io.aitta.platform.security.SecuritySettings;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.Tokens;
 import io.aitta.tools.cli.StartCommands;
@@ -223,6 +224,15 @@ class ChartTest {
                             server.createServerSSLEngine("shop-0." + DOMAIN, 7401)))
                     .isInstanceOf(SSLException.class);
         }
+    }
+
+    @Test
+    void theAuthoritiesForClientsComeFromASecretOfTheirOwn() throws Exception {
+        var objects = render("security: {clientCaSecret: users}");
+        assertThat(SecuritySettings.read(settings(objects, 0)).clientAuthorities())
+                .contains(dir.resolve("client-ca.crt"));
+        assertThat(objects.get(NODES).toString())
+                .contains("{\"name\":\"users\",\"items\":[{\"key\":\"ca.crt\",\"path\":\"client-ca.crt\"}]}");
     }
 
     @Test

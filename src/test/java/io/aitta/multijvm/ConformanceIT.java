@@ -10,6 +10,7 @@ import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
+import io.aitta.proto.v1.CreateUserRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -130,6 +131,7 @@ class ConformanceIT {
     @Test
     void eachFeatureOfThePackagesWorksWithTlsAndTokens() throws IOException {
         var ca = new TestCa(dir.resolve("ca"), "n1=127.0.0.1,localhost,aitta.test");
+        var clients = TestCa.forClients(dir.resolve("clients")).client("app", "CN=app");
         String writer = Tokens.create();
         String reader = Tokens.create();
         var tokens = Files.write(
@@ -146,6 +148,7 @@ class ConformanceIT {
                             "aitta.meta.replicas=1",
                             "aitta.table.default-partitions=2",
                             "aitta.security.token-file=" + tokens,
+                            "aitta.security.tls.client-authorities=" + clients.authority(),
                             "aitta.security.tls.certificate=" + ca.certificate("n1"),
                             "aitta.security.tls.key=" + ca.key("n1")));
             try (var client = AittaClient.builder()
@@ -157,8 +160,18 @@ class ConformanceIT {
                         .multiSet(Map.of("a", "", "b", ""))
                         .handle((outcomes, failure) -> failure == null)
                         .join());
+                client.admin()
+                        .createUser(CreateUserRequest.newBuilder()
+                                .setName("app")
+                                .addGrants("read-only")
+                                .setCertificate("CN=app")
+                                .build());
             }
             var environment = Map.of(
+                    "CERT",
+                    clients.certificate("app").toString(),
+                    "KEY",
+                    clients.key("app").toString(),
                     "PORT",
                     "" + node.ports().grpc(),
                     "CA",

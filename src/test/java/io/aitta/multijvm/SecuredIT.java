@@ -247,7 +247,7 @@ class SecuredIT {
                 () -> get(http, n3, greeting, second).statusCode() == 200);
         assertThat(user(ca, n2, "list"))
                 .containsPattern("ops +token file")
-                .containsPattern("app +cluster +yes +\\d{4}-\\S+Z +read-only");
+                .containsPattern("app +cluster +yes +no +token +\\d{4}-\\S+Z +read-only");
         try (var old = redis(ca, n3, first)) {
             assertThat(old.aclWhoAmI()).isEqualTo("app");
             user(ca, n1, "alter app read-write:default --end-overlap");

@@ -237,6 +237,7 @@ final class CheckRules {
         cluster.reports().nodes().forEach(this::lostFiles);
         cluster.reports().nodes().forEach(this::retention);
         cluster.topology().lastBackup().ifPresent(this::backup);
+        findings.addAll(TokenChecks.findings(cluster));
         UnshippedChanges.finding(cluster).ifPresent(findings::add);
     }
 

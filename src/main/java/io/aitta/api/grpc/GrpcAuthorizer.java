@@ -15,6 +15,7 @@ import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Quotas;
+import io.aitta.platform.security.TlsConnection;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExecuteRequest;
 import java.util.concurrent.CompletionStage;
@@ -68,7 +69,7 @@ final class GrpcAuthorizer {
             }
         }
         try {
-            return access.caller(authorization);
+            return access.caller(authorization, TlsConnection.of(request));
         } catch (AccessDenied denied) {
             throw rejected("-", AuditLog.from(request), action, denied);
         }

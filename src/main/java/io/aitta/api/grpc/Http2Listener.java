@@ -18,9 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.SSLEngine;
 import org.apache.pekko.Done;
-import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -67,7 +65,7 @@ final class Http2Listener {
     private final Materializer materializer;
     private final GrpcSettings settings;
     private final ServerSettings http;
-    private final Optional<BidiFlow<ByteString, ByteString, ByteString, ByteString, NotUsed>> tlsLayer;
+    private final Optional<Tls> tls;
     private final Http2Engine engine;
     private final Handler handler;
     private final MemoryBudget budget;
@@ -90,7 +88,7 @@ final class Http2Listener {
                         "pekko.http.server.idle-timeout", settings.idleTimeout().toMillis() + " ms"))
                 .withFallback(ConfigFactory.parseResources("aitta-grpc.conf"))
                 .withFallback(system.settings().config()));
-        tlsLayer = tls.map(with -> TlsLayer.of(() -> sslEngine(with)));
+        this.tls = tls;
         engine = new Http2Engine(system, http);
         limit = new ConnectionLimit(settings.connections(), tls.isEmpty(), materializer);
         connections = new HttpConnections(system, system.dispatcher());
@@ -123,7 +121,7 @@ final class Http2Listener {
         var killSwitch = KillSwitches.shared("grpc-connection");
         // The engine treats StreamTcpException as a lost connection, and logs any other exception as a bug.
         Runnable abort = () -> killSwitch.abort(new StreamTcpException("the connection was evicted"));
-        int bytes = CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0);
+        int bytes = CONNECTION_BYTES + (tls.isPresent() ? Tls.CONNECTION_BYTES : 0);
         ClientConnection.open(limit.gate(), budget, incoming.remoteAddress(), bytes, abort)
                 .ifPresentOrElse(admitted -> serve(incoming, admitted, killSwitch), () -> limit.reject(incoming));
     }
@@ -133,11 +131,13 @@ final class Http2Listener {
         InetSocketAddress client = incoming.remoteAddress();
         String name = ClientConnection.nameOf(limit.gate(), client);
         var streams = new Http2Streams(connection);
-        Flow<ByteString, ByteString, HttpConnections.Handle> server = engine.serve(
-                        (id, request) -> streams.handle(id, request, handler))
+        var encryption = tls.map(with -> with.accept(ALPN_PROTOCOLS)).orElse(null);
+        Flow<ByteString, ByteString, HttpConnections.Handle> server = engine.serve((id, request) ->
+                        streams.handle(id, encryption == null ? request : encryption.attachTo(request), handler))
                 .join(BidiFlow.fromGraph(new Http2Guard(streams, reason -> logError(name, reason))));
-        if (tlsLayer.isPresent()) {
-            server = server.join(tlsLayer.get());
+        if (encryption != null) {
+            connection.watch(encryption);
+            server = server.join(TlsLayer.of(encryption::engine));
         }
         Flow<ByteString, ByteString, CompletionStage<Done>> socket = Flow.of(ByteString.class)
                 .via(killSwitch.<ByteString>flow())
@@ -162,13 +162,5 @@ final class Http2Listener {
         if (errorLog.tryAcquire()) {
             LOG.warn("Closing {}: {}", connection, reason);
         }
-    }
-
-    private static SSLEngine sslEngine(Tls tls) {
-        SSLEngine engine = tls.serverEngine();
-        var parameters = engine.getSSLParameters();
-        parameters.setApplicationProtocols(ALPN_PROTOCOLS);
-        engine.setSSLParameters(parameters);
-        return engine;
     }
 }

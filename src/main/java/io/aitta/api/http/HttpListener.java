@@ -8,12 +8,12 @@ import io.aitta.platform.internals.Http1Engine;
 import io.aitta.platform.internals.HttpConnections;
 import io.aitta.platform.security.ConnectionGate;
 import io.aitta.platform.security.Tls;
+import io.aitta.platform.security.TlsConnection;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
-import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.scaladsl.settings.ServerSettings;
@@ -25,7 +25,6 @@ import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Tcp;
 import org.apache.pekko.stream.javadsl.Tcp.IncomingConnection;
-import org.apache.pekko.util.ByteString;
 import scala.concurrent.duration.FiniteDuration;
 import scala.jdk.javaapi.DurationConverters;
 
@@ -53,7 +52,7 @@ final class HttpListener {
     private final ActorSystem system;
     private final Materializer materializer;
     private final ServerSettings settings;
-    private final Optional<BidiFlow<ByteString, ByteString, ByteString, ByteString, NotUsed>> tlsLayer;
+    private final Optional<Tls> tls;
     private final MemoryBudget budget;
     private final Handler handler;
     private final HttpConnections engines;
@@ -71,7 +70,7 @@ final class HttpListener {
         this.settings = settings;
         this.budget = budget;
         this.handler = handler;
-        tlsLayer = tls.map(with -> TlsLayer.of(with::serverEngine));
+        this.tls = tls;
         engines = new HttpConnections(system, materializer.executionContext());
         int max = settings.getMaxConnections();
         gate = new ConnectionGate("HTTP", max, max * 4 / 5, ConnectionGate.HANDSHAKE_TIMEOUT);
@@ -103,15 +102,19 @@ final class HttpListener {
         var account = connection.account();
         // Charge the overhead as a reservation, not as the account's fixed cost. Clients of other ports may have used
         // up the budget's share for fixed costs, and health checks must still be able to connect.
-        account.reserve().add(CONNECTION_BYTES + (tlsLayer.isPresent() ? Tls.CONNECTION_BYTES : 0));
+        account.reserve().add(CONNECTION_BYTES + (tls.isPresent() ? Tls.CONNECTION_BYTES : 0));
         account.evicted().thenRun(abort);
 
-        var server = Http1Engine.serve(system, settings, client, tlsLayer.isPresent(), request -> {
+        Optional<TlsConnection> encryption = tls.map(Tls::accept);
+        encryption.ifPresent(connection::watch);
+        var server = Http1Engine.serve(system, settings, client, tls.isPresent(), request -> {
                     connection.handshakeDone();
-                    return handler.handle(request, connection);
+                    return handler.handle(
+                            encryption.map(with -> with.attachTo(request)).orElse(request), connection);
                 })
                 .join(BidiFlow.fromGraph(new FramingStage(account)));
-        var running = tlsLayer.map(tls -> server.join(tls))
+        var running = encryption
+                .map(with -> server.join(TlsLayer.of(with::engine)))
                 .orElse(server)
                 .joinMat(AbortableSocket.of(incoming, killSwitch), Keep.both())
                 .withAttributes(HttpConnections.delayedCancellation(settings))

@@ -5,6 +5,7 @@ import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
+import io.aitta.platform.security.TlsConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;
@@ -64,7 +65,7 @@ public final class TokenGuard implements HttpGuard {
             return Verdict.admitted(UNKNOWN_CALLER);
         }
         try {
-            Principal caller = access.caller(authorization(request));
+            Principal caller = access.caller(authorization(request), TlsConnection.of(request));
             return new Verdict(caller.name(), rejection(caller, wanted), () -> rejection(caller, wanted));
         } catch (AccessDenied denied) {
             return Verdict.rejected(UNKNOWN_CALLER, ApiException.of(denied));
@@ -113,7 +114,8 @@ public final class TokenGuard implements HttpGuard {
                     StandardCharsets.UTF_8);
             return "Bearer " + userAndPassword.substring(userAndPassword.indexOf(':') + 1);
         } catch (IllegalArgumentException garbage) {
-            return null;
+            // Not null, or the request would run as the user of the client's certificate.
+            return "";
         }
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.client.transport;
 
 import io.aitta.client.AittaException;
+import io.aitta.common.KeyFiles;
 import io.aitta.common.TrustFile;
 import io.aitta.proto.v1.ErrorReason;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
@@ -11,11 +12,12 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** The TLS settings and the token of a client. Thread-safe. Never prints the token. */
 public final class Credentials {
-    public static final Credentials NONE = new Credentials(null, null);
+    public static final Credentials NONE = new Credentials(null, null, null, null);
 
     private static final Duration ROTATION_GRACE_PERIOD = Duration.ofMinutes(2);
 
@@ -24,33 +26,61 @@ public final class Credentials {
     /** Null if there is no token. */
     private final @Nullable Token token;
 
-    private Credentials(@Nullable SslContext tls, @Nullable Token token) {
+    /** Null for the JVM's default trust store. */
+    private final @Nullable TrustFile trusted;
+
+    /** Null if the client has no certificate. */
+    private final @Nullable KeyFiles certificate;
+
+    private Credentials(
+            @Nullable SslContext tls,
+            @Nullable TrustFile trusted,
+            @Nullable KeyFiles certificate,
+            @Nullable Token token) {
         this.tls = tls;
+        this.trusted = trusted;
+        this.certificate = certificate;
         this.token = token;
     }
 
-    /** @param trusted a PEM file of trusted certificates; null for the JVM's default trust store */
-    public Credentials withTls(@Nullable Path trusted) {
+    /** @param authorities a PEM file of trusted certificates; null for the JVM's default trust store */
+    public Credentials withTls(@Nullable Path authorities) {
         try {
-            var context = GrpcSslContexts.forClient();
-            if (trusted != null) {
-                context.trustManager(new TrustFile(trusted));
-            }
-            return new Credentials(context.build(), token);
+            return encrypted(authorities == null ? null : new TrustFile(authorities), certificate);
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalArgumentException(
-                    "no certificates to trust in " + trusted + ", expected a file in PEM format", e);
+                    "no certificates to trust in " + authorities + ", expected a file in PEM format", e);
+        }
+    }
+
+    /** Also enables TLS. */
+    public Credentials withCertificate(Path chain, Path key) {
+        return encrypted(trusted, new KeyFiles(chain, key));
+    }
+
+    private Credentials encrypted(@Nullable TrustFile trust, @Nullable KeyFiles own) {
+        var context = GrpcSslContexts.forClient();
+        if (trust != null) {
+            context.trustManager(trust);
+        }
+        if (own != null) {
+            context.keyManager(own);
+        }
+        try {
+            return new Credentials(context.build(), trust, own, token);
+        } catch (SSLException e) {
+            throw new IllegalArgumentException("TLS cannot be set up: " + e.getMessage(), e);
         }
     }
 
     /** @param token printable ASCII characters without spaces; sent with every call */
     public Credentials withToken(String token) {
-        return new Credentials(tls, new Token(() -> token, Duration.ZERO, System::nanoTime));
+        return new Credentials(tls, trusted, certificate, new Token(() -> token, Duration.ZERO, System::nanoTime));
     }
 
     /** @param source called now, and whenever a node rejects the token */
     public Credentials withTokenSource(Supplier<String> source) {
-        return new Credentials(tls, new Token(source, ROTATION_GRACE_PERIOD, System::nanoTime));
+        return new Credentials(tls, trusted, certificate, new Token(source, ROTATION_GRACE_PERIOD, System::nanoTime));
     }
 
     /** The token that new calls get; empty if there is none. */

@@ -204,6 +204,10 @@ public final class Failures {
             return "its certificate has expired (" + cause.getMessage() + ")";
         }
         String message = cause != null && cause.getMessage() != null ? cause.getMessage() : status.getDescription();
+        if (message != null && message.contains("ALERT_CERTIFICATE_UNKNOWN")) {
+            return "it rejects the client certificate, which has expired, is not for client authentication, or is not from"
+                    + " an authority in its tls.client-authorities";
+        }
         return message == null ? status.getCode().name() : message.replace("finishConnect(..) failed: ", "");
     }
 }

@@ -2,6 +2,7 @@ package io.aitta.platform.security;
 
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
+import java.time.Instant;
 
 /**
  * The caller is unknown or lacks a permission. It has no stack trace, because it is a response and not a bug. It never
@@ -9,6 +10,7 @@ import io.aitta.proto.v1.ErrorReason;
  */
 public final class AccessDenied extends RuntimeException {
     private static final long serialVersionUID = 1L;
+    private static final String EXPIRED = "this token of '";
 
     private final ErrorReason reason;
     private final String logged;
@@ -35,5 +37,17 @@ public final class AccessDenied extends RuntimeException {
 
     public ErrorReason reason() {
         return reason;
+    }
+
+    /** The reason is that of an unknown token, upon which clients read their token file again. */
+    static AccessDenied expired(String user, Instant at) {
+        return new AccessDenied(
+                ErrorReason.UNKNOWN_TOKEN,
+                EXPIRED + user + "' has expired, at " + at + "; use its replacement, or ask an administrator for one");
+    }
+
+    /** Whether the token was once valid, so that its owner may be told more than that it is wrong. */
+    public boolean isExpiredToken() {
+        return Exceptions.messageOf(this).startsWith(EXPIRED);
     }
 }

@@ -43,6 +43,16 @@ public interface Authorizer {
      */
     Principal caller(@Nullable String authorization);
 
+    /**
+     * Like {@link #caller(String)}, but a request without the header belongs to the user of the client's certificate. A
+     * token always takes precedence, even a wrong one, so that a mistake never runs a request as another user.
+     *
+     * @param connection null if the client has no certificate
+     */
+    default Principal caller(@Nullable String authorization, @Nullable TlsConnection connection) {
+        return caller(authorization);
+    }
+
     /** The users in this node's token file, one for each line, without their token hashes. */
     default List<User> tokenFileUsers() {
         return List.of();

@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  *   <li>If the port is full, a new connection evicts the oldest unauthenticated connection of the address that has the
  *       most. So a flood evicts its own connections, and never an authenticated one.
  *   <li>A connection counts as authenticated only as long as its token is valid.
+ *   <li>A connection is closed when its client certificate is no longer valid.
  *   <li>If the number of authenticated connections has a limit of its own, the users share that number equally.
  * </ul>
  *
@@ -151,19 +152,22 @@ public final class ConnectionGate {
                         Principal.RECHECK_INTERVAL, Principal.RECHECK_INTERVAL, this::sweep, system.dispatcher());
     }
 
-    /** Aborts the connections whose handshakes are overdue, and finds those whose tokens are no longer valid. */
+    /** Aborts the connections whose handshakes are overdue or whose certificates are stale, and finds those whose tokens are no longer valid. */
     public void sweep() {
         var actions = new ArrayList<Runnable>();
         synchronized (this) {
             long now = clockNanos.getAsLong();
             for (var pass : List.copyOf(unauthenticated.values())) {
-                if (pass.isInHandshake && now - pass.deadlineNanos >= 0) {
+                if (pass.isInHandshake && now - pass.deadlineNanos >= 0 || pass.isStale.getAsBoolean()) {
                     remove(pass);
                     actions.add(pass.connection::abort);
                 }
             }
             for (var pass : List.copyOf(authenticated.values())) {
-                if (!pass.isValid.getAsBoolean()) {
+                if (pass.isStale.getAsBoolean()) {
+                    remove(pass);
+                    actions.add(pass.connection::abort);
+                } else if (!pass.isValid.getAsBoolean()) {
                     demote(pass);
                     actions.add(pass.connection::revoked);
                 }
@@ -233,12 +237,18 @@ public final class ConnectionGate {
         private volatile @Nullable String user;
 
         private volatile BooleanSupplier isValid = () -> true;
+        private volatile BooleanSupplier isStale = () -> false;
 
         private Pass(long id, InetAddress from, Connection connection, long deadlineNanos) {
             this.id = id;
             this.from = from;
             this.connection = connection;
             this.deadlineNanos = deadlineNanos;
+        }
+
+        /** Closes the connection when its client certificate {@linkplain TlsConnection#isStale is stale}. */
+        public void watch(TlsConnection tls) {
+            isStale = tls::isStale;
         }
 
         /** Stops the timeout. Until the connection authenticates, it can still be evicted. */

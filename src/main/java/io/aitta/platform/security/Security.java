@@ -1,5 +1,7 @@
 package io.aitta.platform.security;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.ExternalSettings;
@@ -18,6 +20,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -50,10 +53,12 @@ public final class Security implements AutoCloseable {
     private Security(SecuritySettings settings, String host, Optional<String> externalHost) {
         insecure = settings.insecure();
         var access = settings.tokens().map(this::tokens);
-        var tls = settings.tls().map(this::tls);
+        var clients = settings.clientAuthorities().map(file -> new AtomicReference<>(new ClientAuthorities(file)));
+        var tls = settings.tls().map(files -> tls(files, clients));
         protection = new PortSecurity(
                 access.map(Authorizer.class::cast).orElse(Authorizer.OPEN), new AuditLog(), tls, Quotas.none());
-        nodeTls = settings.nodeTls().map(this::tls);
+        nodeTls = settings.nodeTls().map(files -> tls(files, clients));
+        clients.ifPresent(this::watchClientAuthorities);
         var hosts = Stream.concat(Stream.of(host), externalHost.stream()).toList();
         Stream.concat(
                         tls.stream().map(used -> forClients(used, hosts, settings.issuers())),
@@ -106,11 +111,13 @@ public final class Security implements AutoCloseable {
         return certificates.stream().flatMap(tls -> tls.expiries(now).stream()).toList();
     }
 
-    /** The files that are unusable now, and whom this node trusts. Never blocks. */
+    /** The files that are unusable now, whom this node trusts, and when the tokens of its file expire. Never blocks. */
     public SecurityReport report() {
         var report = nodeTls.map(Tls::keys).orElse(SecurityReport.getDefaultInstance()).toBuilder();
         watched.forEach(files -> files.problem().ifPresent(report::addUnusableFiles));
-        return report.build();
+        return report.putAllTokenFileExpiries(
+                        TokenExpiries.of(protection.access().tokenFileUsers()))
+                .build();
     }
 
     /** Returns whether other machines may reach this node without protection. */
@@ -140,8 +147,17 @@ public final class Security implements AutoCloseable {
         return access;
     }
 
-    private Tls tls(TlsFiles files) {
-        var tls = Tls.load(files);
+    private void watchClientAuthorities(AtomicReference<ClientAuthorities> inUse) {
+        Path file = requireNonNull(inUse.get()).file();
+        watched.add(new WatchedFiles("the client authorities", List.of(file), false, () -> {
+            var next = new ClientAuthorities(file);
+            nodeTls.ifPresent(tls -> tls.requireSeparateFrom(next));
+            inUse.set(next);
+        }));
+    }
+
+    private Tls tls(TlsFiles files, Optional<AtomicReference<ClientAuthorities>> clients) {
+        var tls = Tls.load(files, clients.map(inUse -> () -> requireNonNull(inUse.get())));
         certificates.add(tls);
         return tls;
     }
@@ -184,7 +200,7 @@ public final class Security implements AutoCloseable {
         watched.add(new WatchedFiles("the certificate " + certificate, files, false, () -> {
             var replacements = new HashMap<Tls, Tls>();
             for (ActiveCertificate use : uses) {
-                var next = Tls.load(use.tls().files());
+                var next = use.tls().loadAgain();
                 use.check().accept(next);
                 replacements.put(use.tls(), next);
             }

@@ -1,5 +1,6 @@
 package io.aitta.platform.security;
 
+import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.ConfigSection;
 import io.aitta.platform.config.LocalPaths;
 import io.aitta.platform.config.Settings;
@@ -14,6 +15,7 @@ import java.util.Optional;
  * @param tokens the file of tokens; if absent, all requests are allowed
  * @param tls for the ports that clients use: gRPC, HTTP and Redis; empty if they are not encrypted
  * @param issuers the authorities that clients trust, to validate the certificate of {@code tls}; empty if not known
+ * @param clientAuthorities the authorities whose certificates identify users; empty if clients are not asked for any
  * @param nodeTls for connections between nodes; empty if they are not encrypted
  * @param reloadInterval how often the files are checked for changes
  */
@@ -22,11 +24,19 @@ public record SecuritySettings(
         Optional<Path> tokens,
         Optional<TlsFiles> tls,
         Optional<Path> issuers,
+        Optional<Path> clientAuthorities,
         Optional<TlsFiles> nodeTls,
         Duration reloadInterval) {
     private static final String SECTION = "aitta.security";
 
-    /** @throws io.aitta.platform.config.ConfigException if a setting is invalid; the message names its key */
+    public SecuritySettings {
+        if (clientAuthorities.isPresent() && (tls.isEmpty() || tokens.isEmpty())) {
+            throw new ConfigException(SECTION + ".tls.client-authorities needs tls.certificate, and a token-file with"
+                    + " the first administrator; without that file, anybody may do anything");
+        }
+    }
+
+    /** @throws ConfigException if a setting is invalid; the message names its key */
     public static SecuritySettings read(Settings settings) {
         ConfigSection section = settings.section(SECTION);
         return new SecuritySettings(
@@ -34,6 +44,7 @@ public record SecuritySettings(
                 file(section.string("token-file")),
                 TlsFiles.read(settings.section(SECTION + ".tls"), SECTION + ".tls", false),
                 file(settings.section(SECTION + ".tls").string("issuers")),
+                file(settings.section(SECTION + ".tls").string("client-authorities")),
                 TlsFiles.read(settings.section(SECTION + ".node-tls"), SECTION + ".node-tls", true),
                 section.duration("reload-interval", Duration.ofMillis(100), Duration.ofHours(1)));
     }

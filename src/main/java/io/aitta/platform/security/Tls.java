@@ -10,6 +10,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.Signature;
+import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,20 +18,27 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Creates TLS connections with certificates from files. The files may be replaced while the node runs: after
  * {@link #use}, new connections use the new files, and open ones keep the old. If CA certificates (authorities)
  * are configured, both sides must present a certificate that one of these CAs has signed, and the side that connects
- * also verifies the other's host name. Only TLS 1.3 and 1.2. Thread-safe.
+ * also verifies the other's host name. Only TLS 1.3 and 1.2, with AEAD ciphers and forward secrecy, and without
+ * renegotiation by the client. Thread-safe.
  */
 public final class Tls {
     /** The approximate heap that TLS adds to a connection: its buffers, and the messages of a handshake. */
@@ -38,10 +46,16 @@ public final class Tls {
 
     private static final String[] PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
 
+    private static final Pattern STRONG_CIPHER =
+            Pattern.compile("TLS_(ECDHE_(ECDSA|RSA)_WITH_)?(AES_(128|256)_GCM|CHACHA20_POLY1305)_SHA\\d+");
     private static final Duration RENEW_BEFORE = Duration.ofDays(14);
     private static final Comparator<X509Certificate> BY_EXPIRY = Comparator.comparing(X509Certificate::getNotAfter);
 
     private final TlsFiles files;
+
+    /** Returns the authorities for client certificates that are in use; empty if the node has none. */
+    private final Optional<Supplier<ClientAuthorities>> clients;
+
     private volatile Loaded loaded;
 
     /**
@@ -52,19 +66,40 @@ public final class Tls {
      */
     private record Loaded(
             SSLContext context,
+            List<KeyManager> keyManagers,
+            List<X509Certificate> authorities,
             X509Certificate certificate,
             Optional<X509Certificate> authority,
             List<X509Certificate> chain,
             SecurityReport keys) {}
 
-    private Tls(TlsFiles files) {
+    private Tls(TlsFiles files, Optional<Supplier<ClientAuthorities>> clients) {
         this.files = files;
+        this.clients = clients;
         this.loaded = read();
     }
 
     /** @throws ConfigException if a file is invalid; the message names it */
     public static Tls load(TlsFiles files) {
-        return new Tls(files);
+        return load(files, Optional.empty());
+    }
+
+    /** @param clients the ports for clients accept the certificates of these authorities, and those for nodes reject them */
+    static Tls load(TlsFiles files, Optional<Supplier<ClientAuthorities>> clients) {
+        var tls = new Tls(files, clients);
+        clients.ifPresent(current -> tls.requireSeparateFrom(current.get()));
+        return tls;
+    }
+
+    /** Reads the files again, without changing this object. */
+    Tls loadAgain() {
+        return load(files, clients);
+    }
+
+    /** @throws ConfigException if this is the TLS between nodes, and its authorities overlap with {@code others} */
+    void requireSeparateFrom(ClientAuthorities others) {
+        var current = loaded;
+        files.authorities().ifPresent(file -> others.requireSeparateFrom(file, current.authorities(), current.chain()));
     }
 
     public TlsFiles files() {
@@ -80,10 +115,11 @@ public final class Tls {
         List<X509Certificate> chain = Pem.certificates(files.certificate());
         var authorities = files.authorities().map(Pem::certificates).orElse(List.of());
         try {
-            var context = SSLContext.getInstance("TLS");
-            context.init(keyManagers(chain), trustManagers(authorities), null);
+            var keyManagers = List.of(keyManagers(chain));
             return new Loaded(
-                    context,
+                    context(keyManagers, authorities.isEmpty() ? null : withoutClients(trustManager(authorities))),
+                    keyManagers,
+                    authorities,
                     Collections.min(chain, BY_EXPIRY),
                     issuerOf(chain, authorities),
                     chain,
@@ -106,7 +142,7 @@ public final class Tls {
                 .or(() -> authorities.stream().min(BY_EXPIRY));
     }
 
-    private static boolean hasSigned(X509Certificate authority, X509Certificate certificate) {
+    static boolean hasSigned(X509Certificate authority, X509Certificate certificate) {
         try {
             certificate.verify(authority.getPublicKey());
             return true;
@@ -144,20 +180,56 @@ public final class Tls {
         }
     }
 
-    /** Returns null if there are no authorities, because the other side then presents no certificate. */
-    static TrustManager @Nullable [] trustManagers(List<X509Certificate> authorities)
-            throws GeneralSecurityException, IOException {
-        if (authorities.isEmpty()) {
-            return null;
+    static X509TrustManager trustManager(List<X509Certificate> authorities) {
+        try {
+            var trusted = KeyStore.getInstance("PKCS12");
+            trusted.load(null, null);
+            for (X509Certificate authority : authorities) {
+                trusted.setCertificateEntry("authority-" + trusted.size(), authority);
+            }
+            var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            factory.init(trusted);
+            return (X509TrustManager) factory.getTrustManagers()[0];
+        } catch (GeneralSecurityException | IOException impossible) {
+            throw new IllegalStateException("every Java has TLS", impossible);
         }
-        var trusted = KeyStore.getInstance("PKCS12");
-        trusted.load(null, null);
-        for (X509Certificate authority : authorities) {
-            trusted.setCertificateEntry("authority-" + trusted.size(), authority);
+    }
+
+    /** Adds {@link ClientAuthorities#requireNoClient}. Java checks the host name itself for a trust manager of this type. */
+    private X509TrustManager withoutClients(X509TrustManager nodes) {
+        if (clients.isEmpty()) {
+            return nodes;
         }
-        var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        factory.init(trusted);
-        return factory.getTrustManagers();
+        var current = clients.get();
+        return new X509TrustManager() {
+            @Override
+            public void checkClientTrusted(X509Certificate[] chain, String authType) throws CertificateException {
+                nodes.checkClientTrusted(chain, authType);
+                current.get().requireNoClient(chain);
+            }
+
+            @Override
+            public void checkServerTrusted(X509Certificate[] chain, String authType) throws CertificateException {
+                nodes.checkServerTrusted(chain, authType);
+                current.get().requireNoClient(chain);
+            }
+
+            @Override
+            public X509Certificate[] getAcceptedIssuers() {
+                return nodes.getAcceptedIssuers();
+            }
+        };
+    }
+
+    /** @param trust null if the other side presents no certificate */
+    static SSLContext context(List<KeyManager> keys, @Nullable TrustManager trust) {
+        try {
+            var context = SSLContext.getInstance("TLS");
+            context.init(keys.toArray(KeyManager[]::new), trust == null ? null : new TrustManager[] {trust}, null);
+            return context;
+        } catch (GeneralSecurityException impossible) {
+            throw new IllegalStateException("every Java has TLS", impossible);
+        }
     }
 
     /** The node's certificate, followed by any intermediate certificates. */
@@ -218,12 +290,57 @@ public final class Tls {
         return loaded.certificate().getNotAfter().toInstant();
     }
 
-    /** Creates the engine for one incoming connection. */
+    /**
+     * Begins the TLS of one connection to a port for clients.
+     *
+     * @param protocols the application protocols to offer (ALPN)
+     */
+    public TlsConnection accept(String... protocols) {
+        Consumer<SSLParameters> offer = parameters -> parameters.setApplicationProtocols(protocols);
+        if (clients.isEmpty()) {
+            return new TlsConnection(serverEngine(offer), null);
+        }
+        // Sessions belong to a context, so with a context of its own, no connection can resume one. A resumed session
+        // skips the check of the certificate, and a client that keeps resuming would never present a renewed one.
+        var authorities = clients.get().get();
+        var engine = serverEngine(
+                context(loaded.keyManagers(), authorities),
+                offer.andThen(parameters -> parameters.setWantClientAuth(true)));
+        return new TlsConnection(engine, chain -> new ClientCertificate(chain, authorities, clients.get()));
+    }
+
+    /** Creates the engine for one incoming connection. Its parameters cannot be changed any more. */
     public SSLEngine serverEngine() {
-        SSLEngine engine = loaded.context().createSSLEngine();
+        return serverEngine(parameters -> {});
+    }
+
+    SSLEngine serverEngine(Consumer<SSLParameters> options) {
+        return serverEngine(loaded.context(), options);
+    }
+
+    private SSLEngine serverEngine(SSLContext context, Consumer<SSLParameters> options) {
+        SSLEngine engine = context.createSSLEngine();
         engine.setUseClientMode(false);
-        engine.setSSLParameters(serverParameters(engine.getSSLParameters()));
+        var parameters = strongParameters(engine);
+        parameters.setNeedClientAuth(files.authorities().isPresent());
+        options.accept(parameters);
+        engine.setSSLParameters(parameters);
+        forbidRenegotiation(engine);
         return engine;
+    }
+
+    /**
+     * A handshake keeps the parameters with which it has begun, so the first one is not affected, but a second one finds
+     * no cipher and fails. Java's own switch, jdk.tls.rejectClientInitiatedRenegotiation, is read once for the whole JVM:
+     * in an application that embeds a node, it would come too late, or change the application's own servers.
+     */
+    private static void forbidRenegotiation(SSLEngine engine) {
+        try {
+            engine.beginHandshake();
+        } catch (SSLException disabled) {
+            throw new IllegalStateException("this Java has disabled all TLS ciphers that Aitta offers", disabled);
+        }
+        engine.setEnabledCipherSuites(new String[0]);
     }
 
     /** Creates the engine for one connection to another node, whose certificate must be valid for {@code host}. */
@@ -234,19 +351,18 @@ public final class Tls {
     static SSLEngine clientEngine(SSLContext context, String host, int port) {
         SSLEngine engine = context.createSSLEngine(host, port);
         engine.setUseClientMode(true);
-        engine.setSSLParameters(clientParameters(engine.getSSLParameters()));
+        var parameters = strongParameters(engine);
+        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        engine.setSSLParameters(parameters);
         return engine;
     }
 
-    private SSLParameters serverParameters(SSLParameters parameters) {
+    private static SSLParameters strongParameters(SSLEngine engine) {
+        var parameters = engine.getSSLParameters();
         parameters.setProtocols(PROTOCOLS);
-        parameters.setNeedClientAuth(files.authorities().isPresent());
-        return parameters;
-    }
-
-    private static SSLParameters clientParameters(SSLParameters parameters) {
-        parameters.setProtocols(PROTOCOLS);
-        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        parameters.setCipherSuites(Stream.of(parameters.getCipherSuites())
+                .filter(STRONG_CIPHER.asMatchPredicate())
+                .toArray(String[]::new));
         return parameters;
     }
 }

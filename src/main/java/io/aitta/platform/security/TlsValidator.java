@@ -2,17 +2,14 @@ package io.aitta.platform.security;
 
 import com.google.common.base.Throwables;
 import io.aitta.platform.config.ConfigException;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.security.interfaces.ECPublicKey;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import javax.net.ssl.SSLException;
@@ -124,17 +121,10 @@ final class TlsValidator {
 
     /** Connects as a client without a certificate. Returns why the handshake has failed; empty if it has succeeded. */
     private static Optional<String> connect(Tls tls, List<X509Certificate> trusted, Optional<String> host) {
-        try {
-            var context = SSLContext.getInstance("TLS");
-            context.init(null, Tls.trustManagers(trusted), null);
-            var client = host.map(name -> Tls.clientEngine(context, name, 0)).orElseGet(context::createSSLEngine);
-            client.setUseClientMode(true);
-            var server = tls.serverEngine();
-            server.setNeedClientAuth(false);
-            return handshake(client, server);
-        } catch (GeneralSecurityException | IOException impossible) {
-            throw new IllegalStateException("every Java has TLS", impossible);
-        }
+        var context = Tls.context(List.of(), Tls.trustManager(trusted));
+        var client = host.map(name -> Tls.clientEngine(context, name, 0)).orElseGet(context::createSSLEngine);
+        client.setUseClientMode(true);
+        return handshake(client, tls.serverEngine(parameters -> parameters.setNeedClientAuth(false)));
     }
 
     private static Optional<String> handshake(SSLEngine client, SSLEngine server) {

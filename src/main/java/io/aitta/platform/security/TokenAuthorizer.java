@@ -7,6 +7,7 @@ import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.User;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +16,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Accepts the tokens of a token file and those of the cluster's users. Both can be replaced at any time, which also
+ * Accepts the tokens of a token file, and the tokens and certificates of the cluster's users. Both can be replaced at any time, which also
  * applies to open connections. The file takes precedence, so that no change to the cluster's users can lock out an
  * administrator who is listed in the file.
  *
@@ -28,7 +29,7 @@ public final class TokenAuthorizer implements Authorizer {
     /**
      * All tokens that are accepted at one time.
      *
-     * @param byHash the tokens of {@code users}, by their hashes
+     * @param byHash {@code users} by the hashes of their tokens, or by the identities of their certificates
      * @param knowsUsers whether the cluster's users are known; false until the node has a topology
      */
     private record Accepted(TokenFile file, List<User> users, Map<String, TokenEntry> byHash, boolean knowsUsers) {
@@ -67,7 +68,7 @@ public final class TokenAuthorizer implements Authorizer {
         var byHash = new HashMap<String, TokenEntry>();
         for (User user : users) {
             var entry = TokenEntry.of(user);
-            byHash.put(user.getTokenHash(), entry);
+            byHash.put(user.getCertificate().isEmpty() ? user.getTokenHash() : user.getCertificate(), entry);
             for (OldToken old : user.getOldTokensList()) {
                 byHash.put(old.getTokenHash(), entry.expiringAt(old.getExpiresMillis()));
             }
@@ -99,7 +100,20 @@ public final class TokenAuthorizer implements Authorizer {
         if (token.isEmpty() || token.length() > Tokens.MAX_CHARACTERS) {
             throw unknown();
         }
-        String hash = Tokens.hashed(token);
+        return principal(Tokens.hashed(token), null);
+    }
+
+    @Override
+    public Principal caller(@Nullable String authorization, @Nullable TlsConnection connection) {
+        var certificate = authorization != null || connection == null ? null : connection.certificate();
+        if (certificate == null) {
+            return caller(authorization);
+        }
+        return principal(certificate.identity().orElseThrow(() -> unknown(certificate)), certificate);
+    }
+
+    /** @param hash the hash of a token, or else the identity of {@code certificate} */
+    private Principal principal(String hash, @Nullable ClientCertificate certificate) {
         Accepted now = accepted;
         var found = new Lookup(now, now.holderOf(hash));
         if (found.holder().isEmpty() && !now.knowsUsers()) {
@@ -107,7 +121,17 @@ public final class TokenAuthorizer implements Authorizer {
                     ErrorReason.STARTING,
                     "this node is starting and does not know the cluster's users yet; try again, or ask another node");
         }
-        return new TokenPrincipal(hash, found);
+        return new TokenPrincipal(hash, certificate, found);
+    }
+
+    private static AccessDenied unknown(ClientCertificate certificate) {
+        return new AccessDenied(
+                ErrorReason.UNKNOWN_CERTIFICATE,
+                certificate
+                        .identity()
+                        .map(identity -> "no user has the certificate identity '" + OutsideText.line(identity, 600)
+                                + "'; see 'aitta user list', and --certificate of 'aitta user create'")
+                        .orElse("the client certificate must have one SPIFFE id, or else one common name"));
     }
 
     private static AccessDenied unknown() {
@@ -125,8 +149,12 @@ public final class TokenAuthorizer implements Authorizer {
         /** The grants at the last call of {@link #takeRemovedGrants}. */
         private volatile List<Grant> reported;
 
-        TokenPrincipal(String hash, Lookup found) {
+        /** Null if the caller has sent a token. */
+        private final @Nullable ClientCertificate certificate;
+
+        TokenPrincipal(String hash, @Nullable ClientCertificate certificate, Lookup found) {
             this.hash = hash;
+            this.certificate = certificate;
             this.found = found;
             var holder = valid(found);
             this.name = holder.name();
@@ -147,11 +175,15 @@ public final class TokenAuthorizer implements Authorizer {
         }
 
         private TokenEntry valid(Lookup last) {
-            TokenEntry holder = last.holder().orElseThrow(TokenAuthorizer::unknown);
+            if (certificate != null) {
+                certificate.requireValid();
+            }
+            if (last.holder().isEmpty()) {
+                throw certificate == null ? unknown() : unknown(certificate);
+            }
+            TokenEntry holder = last.holder().get();
             if (holder.expiresMillis() != TokenEntry.NEVER && wallMillis.getAsLong() >= holder.expiresMillis()) {
-                throw new AccessDenied(
-                        ErrorReason.UNKNOWN_TOKEN,
-                        "this token of '" + holder.name() + "' was replaced by a new one, and has expired");
+                throw AccessDenied.expired(holder.name(), Instant.ofEpochMilli(holder.expiresMillis()));
             }
             return holder;
         }
@@ -223,7 +255,9 @@ public final class TokenAuthorizer implements Authorizer {
         }
 
         private AccessDenied denied(String why) {
-            return new AccessDenied(ErrorReason.PERMISSION_DENIED, "the token of '" + name + "' " + why);
+            return new AccessDenied(
+                    ErrorReason.PERMISSION_DENIED,
+                    (certificate == null ? "the token of '" : "the user '") + name + "' " + why);
         }
     }
 }

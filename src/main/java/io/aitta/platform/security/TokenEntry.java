@@ -11,7 +11,7 @@ import java.util.List;
  * logged.
  *
  * @param mayFlush whether the user may empty the tables that it may write. An administrator of a table always may
- * @param expiresMillis when the token expires, in Unix milliseconds; {@link #NEVER} unless the token has been rotated
+ * @param expiresMillis when the token expires, in Unix milliseconds; {@link #NEVER} if it does not
  */
 record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolean mayFlush, long expiresMillis) {
     static final long NEVER = Long.MAX_VALUE;
@@ -24,7 +24,11 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
         var grants = user.getGrantsList().stream()
                 .flatMap(grant -> Grant.parse(grant).stream())
                 .toList();
-        return new TokenEntry(user.getName(), grants, !user.getNoScripts(), !user.getNoFlush(), NEVER);
+        return new TokenEntry(user.getName(), grants, !user.getNoScripts(), !user.getNoFlush(), expiryOf(user));
+    }
+
+    static long expiryOf(User user) {
+        return user.getExpiresMillis() == 0 ? NEVER : user.getExpiresMillis();
     }
 
     /**
@@ -73,6 +77,7 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
                 .addAllGrants(grants.stream().map(Grant::toString).toList())
                 .setNoScripts(!mayUseScripts)
                 .setNoFlush(!mayFlush)
+                .setExpiresMillis(expiresMillis == NEVER ? 0 : expiresMillis)
                 .build();
     }
 }

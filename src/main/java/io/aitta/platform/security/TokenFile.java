@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
  * The tokens that a node accepts whatever the state of its cluster, as read from a file:
  *
  * <pre>
- * # NAME    HASH            ROLE[:TABLE[/KEY_PREFIX],..] .. [no-scripts] [no-flush]
+ * # NAME    HASH            ROLE[:TABLE[/KEY_PREFIX],..] .. [no-scripts] [no-flush] [expires=TIME]
  * alice     sha256:9f86..   admin
  * orders    sha256:60303..  read-write:orders,orders.* read-only:catalog no-scripts
  * </pre>
@@ -30,6 +30,9 @@ public final class TokenFile {
 
     /** The option is negative, so that the lines from before release 0.6.0 keep their right. */
     private static final String NO_FLUSH = "no-flush";
+
+    /** Followed by a time such as 2030-01-31T12:00:00Z. */
+    public static final String EXPIRES = "expires=";
 
     /** The entries by token hash, in the order of the file. */
     private final Map<String, TokenEntry> holders;
@@ -69,8 +72,11 @@ public final class TokenFile {
     private static TokenEntry holder(String[] words) {
         var grants = new ArrayList<Grant>();
         var afterHash = List.of(words).subList(Math.min(2, words.length), words.length);
+        long expiresMillis = TokenEntry.NEVER;
         for (String word : afterHash) {
-            if (!word.equals(NO_SCRIPTS) && !word.equals(NO_FLUSH)) {
+            if (word.startsWith(EXPIRES)) {
+                expiresMillis = Math.min(expiresMillis, TokenExpiries.parse(word.substring(EXPIRES.length())));
+            } else if (!word.equals(NO_SCRIPTS) && !word.equals(NO_FLUSH)) {
                 grants.addAll(Grant.parse(word));
             }
         }
@@ -80,7 +86,7 @@ public final class TokenFile {
         UserSyntax.checkName(words[0]);
         UserSyntax.checkHash(words[1]);
         return new TokenEntry(
-                words[0], grants, !afterHash.contains(NO_SCRIPTS), !afterHash.contains(NO_FLUSH), TokenEntry.NEVER);
+                words[0], grants, !afterHash.contains(NO_SCRIPTS), !afterHash.contains(NO_FLUSH), expiresMillis);
     }
 
     /**

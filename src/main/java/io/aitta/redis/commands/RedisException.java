@@ -116,6 +116,7 @@ public final class RedisException extends RuntimeException {
             case DISK_FULL -> "OOM " + message;
             case CROSS_SLOT -> "CROSSSLOT " + message;
             case NO_TOKEN -> "NOAUTH Authentication required.";
+            case UNKNOWN_CERTIFICATE, STALE_CERTIFICATE -> "NOAUTH " + message;
             case UNKNOWN_TOKEN -> "WRONGPASS invalid username-password pair or user is disabled.";
             case PERMISSION_DENIED -> "NOPERM " + message;
             case OUTCOME_UNKNOWN -> "UNKNOWN the write may or may not have been done: " + message;

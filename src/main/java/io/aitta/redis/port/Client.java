@@ -9,6 +9,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
+import io.aitta.platform.security.TlsConnection;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.redis.commands.Keys;
@@ -79,6 +80,10 @@ public final class Client extends Recipient {
     String table = DEFAULT_TABLE;
     /** The user as whom the client has authenticated; null until it has. */
     volatile @Nullable Principal caller;
+    /** Null if the connection is not encrypted. */
+    @Nullable
+    TlsConnection tls;
+
     /** The consistency of the client's reads. */
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
@@ -164,6 +169,10 @@ public final class Client extends Recipient {
 
     public ReadLevel readLevel() {
         return readLevel;
+    }
+
+    public void setTls(TlsConnection tls) {
+        this.tls = tls;
     }
 
     public void setReadLevel(ReadLevel readLevel) {

@@ -16,6 +16,7 @@ import io.aitta.redis.port.resp.ReplyWriter;
 import io.aitta.redis.port.resp.RequestReader;
 import io.aitta.redis.port.socket.ClientSocket;
 import io.netty.channel.Channel;
+import io.netty.handler.ssl.SslHandler;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -152,6 +153,17 @@ public final class Connection {
             Client client,
             ClientConnection admitted) {
         var connection = new Connection(channel, loop, dispatch, services, client, admitted);
+        var encryption = channel.pipeline().get(SslHandler.class);
+        var tls = client.tls;
+        if (encryption != null && tls != null) {
+            // A certificate authenticates the connection even if its client stays silent, as those of a pool do.
+            encryption.handshakeFuture().addListener(handshake -> {
+                if (handshake.isSuccess()) {
+                    tls.handshakeDone();
+                    connection.wake();
+                }
+            });
+        }
         loop.register(channel);
         connection.wake();
     }
@@ -375,17 +387,26 @@ public final class Connection {
     }
 
     private Optional<List<byte[]>> nextArguments() throws ProtocolException {
-        reader().setAuthenticated(client.caller != null);
-        var arguments = reader().next();
+        var arguments = parseNext();
         // Stop if the account is closed: an eviction drops the unread chunks, so a later chunk would be parsed as if it
         // followed the last one that was read.
         for (byte[] chunk; arguments.isEmpty() && (chunk = socket.read()) != null && !account.isClosed(); ) {
             services.statistics().add(Total.TOTAL_NET_INPUT_BYTES, chunk.length);
             client.countBytes(chunk.length, 0);
             reader().add(chunk);
-            arguments = reader().next();
+            arguments = parseNext();
         }
         return arguments;
+    }
+
+    /** The TLS handshake can complete just before any chunk, and its certificate must apply to the first command. */
+    private Optional<List<byte[]>> parseNext() throws ProtocolException {
+        if (client.caller == null) {
+            services.permissions().authenticateImplicitly(client);
+            updateAuthentication();
+        }
+        reader().setAuthenticated(client.caller != null);
+        return reader().next();
     }
 
     /** Begins the commands that have arrived, and returns the reason why no more can begin. */

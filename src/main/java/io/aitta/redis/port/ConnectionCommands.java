@@ -41,8 +41,10 @@ public final class ConnectionCommands {
         try {
             caller = request.services.permissions().identify(request.client, token);
         } catch (AccessDenied denied) {
-            // An unknown token is WRONGPASS.
-            throw Errors.of(ApiException.of(denied));
+            // An unknown token is WRONGPASS too, with the text of Redis.
+            throw denied.isExpiredToken()
+                    ? new RedisException("WRONGPASS " + denied.getMessage())
+                    : Errors.of(ApiException.of(denied));
         }
         // A user name may contain an @ but a table name cannot, so the table follows the last @.
         int at = userAndTable.equals(caller.name()) ? -1 : userAndTable.lastIndexOf('@');

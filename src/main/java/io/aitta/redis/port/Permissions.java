@@ -27,9 +27,30 @@ public final class Permissions {
         return protection.isOpen();
     }
 
-    /** Authenticates a new client implicitly if no tokens are configured. */
+    /** Authenticates a client that has not sent AUTH: by its certificate, or as anyone if no tokens are configured. */
     public void authenticateImplicitly(Client client) {
-        client.caller = isOpen() ? protection.access().caller(null) : null;
+        try {
+            client.caller = isOpen() || hasCertificate(client) ? access().caller(null, client.tls) : null;
+        } catch (AccessDenied unknownCertificate) {
+            // The client may still send AUTH. Any other command gets the reason from notAuthenticated().
+            client.caller = null;
+        }
+    }
+
+    private static boolean hasCertificate(Client client) {
+        return client.tls != null && client.tls.hasCertificate();
+    }
+
+    private RedisException notAuthenticated(Request request) {
+        if (hasCertificate(request.client)) {
+            try {
+                access().caller(null, request.client.tls);
+            } catch (AccessDenied denied) {
+                audit(request.client, request.command.name(), denied);
+                return Errors.of(ApiException.of(denied));
+            }
+        }
+        return Errors.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
     }
 
     /** @throws AccessDenied if the token is not known */
@@ -101,7 +122,7 @@ public final class Permissions {
         // Read the caller once: Waiter.recheckPermissions calls this on another thread, and RESET clears the caller.
         var caller = request.client.caller;
         if (caller == null) {
-            throw Errors.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
+            throw notAuthenticated(request);
         }
         try {
             query.accept(caller);

@@ -41,6 +41,7 @@ public final class TransactionCommands {
             ErrorReason.PERMISSION_DENIED,
             ErrorReason.NO_TOKEN,
             ErrorReason.UNKNOWN_TOKEN,
+            ErrorReason.UNKNOWN_CERTIFICATE,
             ErrorReason.TABLE_NOT_FOUND);
 
     /** The commands that decide in which table, and with which permissions, the rest of a transaction is planned. */

@@ -252,7 +252,9 @@ public final class ContinuousBackup implements AutoCloseable {
      */
     private static boolean isTransient(Exception failure) {
         if (failure instanceof AittaException ofCluster) {
-            return !(ofCluster instanceof AittaException.Rejected) || ofCluster.reason() != ErrorReason.UNKNOWN_TOKEN;
+            return !(ofCluster instanceof AittaException.Rejected)
+                    || ofCluster.reason() != ErrorReason.UNKNOWN_TOKEN
+                            && ofCluster.reason() != ErrorReason.UNKNOWN_CERTIFICATE;
         }
         return failure instanceof IOException
                 || failure instanceof BackupException && !(failure instanceof BackupException.Mismatch);

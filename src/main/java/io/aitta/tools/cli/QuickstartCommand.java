@@ -101,11 +101,7 @@ final class QuickstartCommand extends CliCommand {
             archiver.start();
             CliSettings options = settings();
             var local = new CliSettings(
-                    endpoints,
-                    new ConnectionSecurity(false, "", ""),
-                    options.table(),
-                    options.output(),
-                    options.timeout());
+                    endpoints, ConnectionSecurity.NONE, options.table(), options.output(), options.timeout());
             status = ReplLoop.run(io(), local);
             cluster.crashes().stream().flatMap(String::lines).forEach(this::warn);
         }

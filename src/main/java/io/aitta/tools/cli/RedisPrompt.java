@@ -6,6 +6,7 @@ import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.KeyFiles;
 import io.aitta.common.OutsideText;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -94,13 +95,14 @@ final class RedisPrompt implements AutoCloseable {
         var security = settings.security();
         var admin = Clients.admin(clients.of(settings.parsedEndpoints(), security), settings.timeout());
         Path ca = security.ca().isBlank() ? null : Path.of(security.ca());
-        String scheme = security.tls() || ca != null ? "rediss://" : "redis://";
+        String scheme = security.isEncrypted() ? "rediss://" : "redis://";
         String token = security.tokenFile().isBlank() ? null : security.token();
+        var certificate = security.withCertificate(KeyFiles::new).orElse(null);
         String problem = "it is disabled";
         var topology = admin.getTopology(GetTopologyRequest.getDefaultInstance());
         for (String endpoint : redisEndpoints(topology)) {
             try {
-                socket = RedisAddress.parse(scheme + endpoint, token, ca).openSocket();
+                socket = RedisAddress.parse(scheme + endpoint, token, ca).openSocket(certificate);
                 in = new BufferedInputStream(socket.getInputStream());
                 // Check the cluster id. If the user reaches the cluster through a forwarded port, an advertised address
                 // may lead to some other server on this machine.

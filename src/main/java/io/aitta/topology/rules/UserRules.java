@@ -48,13 +48,15 @@ final class UserRules {
                 "name",
                 "Redis clients send the name 'default' with any token; choose another one");
         checkGrants(topology, request.getGrantsList());
-        checkHash(request.getTokenHash());
+        checkCredential(topology, request);
         var user = User.newBuilder()
                 .setName(name)
                 .addAllGrants(request.getGrantsList())
                 .setNoScripts(request.getNoScripts())
                 .setNoFlush(!request.getFlush() && limitsFlush(topology))
                 .setTokenHash(request.getTokenHash())
+                .setCertificate(request.getCertificate())
+                .setExpiresMillis(request.getExpiresMillis())
                 .build();
         var existing = topology.user(name);
         if (existing.filter(old -> old.toBuilder().clearOldTokens().build().equals(user))
@@ -65,7 +67,15 @@ final class UserRules {
                 existing.isPresent(),
                 ErrorReason.USER_EXISTS,
                 "there is a user '" + name + "' already; change it with 'aitta user alter' or 'aitta user rotate'");
-        requireUnused(topology, user.getTokenHash());
+        if (user.getCertificate().isEmpty()) {
+            requireUnused(topology, user.getTokenHash());
+        } else {
+            topology.users()
+                    .forEach(other -> rejectIf(
+                            other.getCertificate().equals(user.getCertificate()),
+                            ErrorReason.USER_EXISTS,
+                            "user '" + other.getName() + "' has this certificate identity; alter or revoke that user"));
+        }
         rejectIf(
                 topology.users().size() >= ClusterLimits.MAX_USERS,
                 ErrorReason.TOO_MANY_USERS,
@@ -121,6 +131,7 @@ final class UserRules {
     private static TopologyBuilder rotate(Topology topology, RotateTokenRequest request, ByAdmin now) {
         checkName(request.getName());
         checkHash(request.getTokenHash());
+        checkExpiry(topology, request.getExpiresMillis());
         long overlap = request.getOverlapMillis();
         rejectField(
                 overlap < 0 || overlap > MAX_OVERLAP_MILLIS,
@@ -128,11 +139,20 @@ final class UserRules {
                 "overlap_millis",
                 "an overlap is at most 30 days, not " + Long.toUnsignedString(overlap) + " ms");
         User before = user(topology, request.getName());
-        if (before.getTokenHash().equals(request.getTokenHash())) {
+        rejectField(
+                !before.getCertificate().isEmpty(),
+                ErrorReason.BAD_USER,
+                "name",
+                "user '" + before.getName() + "' has a certificate instead of a token; renew it with its authority");
+        if (before.getTokenHash().equals(request.getTokenHash())
+                && before.getExpiresMillis() == request.getExpiresMillis()) {
             return topology.toBuilder();
         }
         requireUnused(topology, request.getTokenHash());
-        var user = before.toBuilder().setTokenHash(request.getTokenHash()).clearOldTokens();
+        var user = before.toBuilder()
+                .setTokenHash(request.getTokenHash())
+                .setExpiresMillis(request.getExpiresMillis())
+                .clearOldTokens();
         if (overlap > 0) {
             user.addAllOldTokens(oldTokens(before, now.nowMillis(), now.nowMillis() + overlap));
         }
@@ -159,7 +179,8 @@ final class UserRules {
         }
         tokens.add(OldToken.newBuilder()
                 .setTokenHash(user.getTokenHash())
-                .setExpiresMillis(endMillis)
+                .setExpiresMillis(
+                        user.getExpiresMillis() == 0 ? endMillis : Math.min(user.getExpiresMillis(), endMillis))
                 .build());
         return tokens;
     }
@@ -212,6 +233,33 @@ final class UserRules {
 
     private static void checkName(String name) {
         check("name", () -> UserSyntax.checkName(name));
+    }
+
+    private static void checkCredential(Topology topology, CreateUserRequest request) {
+        if (request.getCertificate().isEmpty()) {
+            checkHash(request.getTokenHash());
+            checkExpiry(topology, request.getExpiresMillis());
+            return;
+        }
+        Validation.requireFeature(topology, Feature.IDENTITIES, "certificate");
+        check("certificate", () -> UserSyntax.checkIdentity(request.getCertificate()));
+        rejectField(
+                !request.getTokenHash().isEmpty() || request.getExpiresMillis() != 0,
+                ErrorReason.BAD_USER,
+                "certificate",
+                "a user with a certificate has no token, so give neither token_hash nor expires_millis");
+    }
+
+    /** An expiry in the past is accepted, so that a restore brings an expired token back as expired. */
+    private static void checkExpiry(Topology topology, long millis) {
+        if (millis != 0) {
+            Validation.requireFeature(topology, Feature.IDENTITIES, "expires_millis");
+        }
+        rejectField(
+                millis < 0 || millis > UserSyntax.MAX_EXPIRY_MILLIS,
+                ErrorReason.BAD_USER,
+                "expires_millis",
+                "an expiry is a Unix time in milliseconds before the year 10000, not " + Long.toUnsignedString(millis));
     }
 
     private static void checkHash(String hash) {

@@ -79,6 +79,7 @@ class BindAddressValidatorTest {
                 tokens ? TOKENS : Optional.empty(),
                 tls ? TLS : Optional.empty(),
                 Optional.empty(),
+                Optional.empty(),
                 nodeTls ? TLS : Optional.empty(),
                 Duration.ofSeconds(5));
     }

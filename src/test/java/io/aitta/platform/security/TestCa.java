@@ -2,6 +2,7 @@ package io.aitta.platform.security;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.KeyFiles;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.file.Files;
@@ -18,6 +19,7 @@ import java.util.Date;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.x500.X500Name;
@@ -37,6 +39,7 @@ public final class TestCa {
     private static final String NAME = "CN=Aitta test CA";
 
     private final Path dir;
+    private String name = NAME;
     /** Null if the script has made the files. */
     private final KeyPair keys;
 
@@ -56,8 +59,16 @@ public final class TestCa {
         return ca;
     }
 
+    /** An authority with a name of its own. OpenSSL would add the nodes' authority to a client's chain if it had the same. */
+    public static TestCa forClients(Path dir) {
+        var ca = new TestCa(dir, newKeys());
+        ca.name = NAME + " for clients";
+        ca.issueAuthority(Instant.now().minus(Duration.ofDays(1)), Instant.now().plus(Duration.ofDays(1)));
+        return ca;
+    }
+
     private void issueAuthority(Instant from, Instant until) {
-        issue(authority(), NAME, keys, from, until, Extension.basicConstraints, new BasicConstraints(true));
+        issue(authority(), name, keys, from, until, Extension.basicConstraints, new BasicConstraints(true));
     }
 
     private TestCa(Path dir, KeyPair keys) {
@@ -76,6 +87,58 @@ public final class TestCa {
         String output = new String(process.getInputStream().readAllBytes());
         assertThat(process.waitFor()).as(output).isZero();
         return new TestCa(dir, (KeyPair) null);
+    }
+
+    /** An intermediate authority that this one has signed. */
+    TestCa intermediate(Path otherDir) {
+        var child = new TestCa(otherDir, newKeys());
+        child.name = "CN=" + otherDir.getFileName();
+        var now = Instant.now();
+        issue(
+                child.authority(),
+                child.name,
+                child.keys,
+                now.minus(Duration.ofDays(1)),
+                now.plus(Duration.ofDays(1)),
+                Extension.basicConstraints,
+                new BasicConstraints(true));
+        return child;
+    }
+
+    /** Adds a client whose certificate is valid for a day. */
+    public TestCa client(String file, String subject, String... uris) {
+        return client(file, subject, Instant.now().plus(Duration.ofDays(1)), uris);
+    }
+
+    public TestCa client(String file, String subject, Instant until, String... uris) {
+        var own = newKeys();
+        var names = Stream.concat(
+                        Stream.of(new GeneralName(GeneralName.dNSName, "client.test")),
+                        Stream.of(uris).map(uri -> new GeneralName(GeneralName.uniformResourceIdentifier, uri)))
+                .toArray(GeneralName[]::new);
+        writePem(key(file), "PRIVATE KEY", own.getPrivate().getEncoded());
+        issue(
+                certificate(file),
+                subject,
+                own,
+                until.minus(Duration.ofDays(2)),
+                until,
+                Extension.subjectAlternativeName,
+                new GeneralNames(names),
+                KeyPurposeId.id_kp_clientAuth);
+        return this;
+    }
+
+    /** The TLS of a client with a certificate of this authority, which trusts the nodes of another one. */
+    public SSLContext ofClient(String file, TestCa nodes) {
+        return Tls.context(
+                List.of(new KeyFiles(certificate(file), key(file))),
+                Tls.trustManager(Pem.certificates(nodes.authority())));
+    }
+
+    /** The TLS of a client without a certificate. */
+    public SSLContext trusting() {
+        return Tls.context(List.of(), Tls.trustManager(Pem.certificates(authority())));
     }
 
     /** Adds a node whose certificate has expired. */
@@ -119,7 +182,7 @@ public final class TestCa {
             KeyPurposeId... usages) {
         try {
             var builder = new JcaX509v3CertificateBuilder(
-                            new X500Name(NAME),
+                            new X500Name(name),
                             new BigInteger(64, new SecureRandom()),
                             Date.from(from),
                             Date.from(until),
@@ -138,7 +201,7 @@ public final class TestCa {
 
     private void writePem(Path file, String type, byte[] der) {
         try {
-            Files.createDirectories(dir);
+            Files.createDirectories(file.getParent());
             Files.writeString(
                     file,
                     "-----BEGIN " + type + "-----\n"

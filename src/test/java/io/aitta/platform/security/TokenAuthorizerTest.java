@@ -2,12 +2,14 @@ package io.aitta.platform.security;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.User;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
@@ -131,6 +133,32 @@ class TokenAuthorizerTest {
                 .setName(name)
                 .setTokenHash(Tokens.hashed(token))
                 .addGrants(grant);
+    }
+
+    @Test
+    void aTokenEndsAtItsExpiryAndOnlyTheLastOfANameIsAnnounced() {
+        var clock = new AtomicLong(1_999);
+        var timed = new TokenAuthorizer(
+                file(
+                        "ci " + Tokens.hashed("a") + " admin expires=1970-01-01T00:00:02Z",
+                        "ci " + Tokens.hashed("b") + " admin expires=1970-01-01T00:00:09Z"),
+                true,
+                clock::get);
+        timed.replaceUsers(List.of(User.newBuilder()
+                .setName("app")
+                .addGrants("admin")
+                .setTokenHash(Tokens.hashed("c"))
+                .setExpiresMillis(2_000)
+                .build()));
+        var callers = List.of(timed.caller("Bearer a"), timed.caller("Bearer c"));
+
+        clock.set(2_000);
+        callers.forEach(caller ->
+                assertThatThrownBy(caller::requireKnown).hasMessageContaining("has expired, at 1970-01-01T00:00:02Z"));
+        assertThat(timed.caller("Bearer b").isKnown()).isTrue();
+        assertThat(TokenExpiries.of(timed.tokenFileUsers())).isEqualTo(Map.of("ci", 9_000L));
+        assertThatThrownBy(() -> file("ci " + Tokens.hashed("a") + " admin expires=90d"))
+                .hasMessageContaining("an expiry is a time such as");
     }
 
     private static TokenFile file(String... lines) {

@@ -25,7 +25,7 @@ public final class RespClient implements AutoCloseable {
     }
 
     /** @param socket not yet connected */
-    RespClient(Socket socket, InetSocketAddress address) {
+    public RespClient(Socket socket, InetSocketAddress address) {
         this.socket = socket;
         try {
             socket.connect(address);

@@ -74,7 +74,7 @@ class ClusterBackupTest {
 
             assertThat(restored.out())
                     .as(restored.err())
-                    .contains("2 keys", "3 tables, 5 scripts, 1 user from backup 2");
+                    .contains("2 keys", "3 tables, 5 scripts, 3 users from backup 2");
             assertThat(restored.err()).contains("user 'reader' is not restored").doesNotContain("'app'");
             assertThat(restored.status()).isEqualTo(1);
             hasEverything(node);
@@ -117,6 +117,8 @@ class ClusterBackupTest {
         run(node, "table create shop --partitions 3 --default-ttl 7d");
         run(node, "-t shop set order paid");
         app = createUser(node, "app", "read-write");
+        run(node, "user create web read-only --certificate CN=web");
+        run(node, "user create guest read-only --expires 2999-01-01T00:00:00Z");
         try (var redis = redis(node, app)) {
             redis.select(3);
             redis.set("in", "three");
@@ -144,12 +146,13 @@ class ClusterBackupTest {
 
         Eventually.holds(() -> assertThat(lastSuccessMillis(node))
                 .isEqualTo(made.get("started_millis").asLong()));
-        assertThat(run(node, "backup describe " + backups)).contains("2 users, 5 scripts");
+        assertThat(run(node, "backup describe " + backups)).contains("4 users, 5 scripts");
     }
 
     private void hasEverything(AittaNode node) throws IOException {
         assertThat(run(node, "-t shop get order")).isEqualTo("paid\n");
         assertThat(run(node, "table list")).containsPattern("shop .* 3 .* 7d ");
+        assertThat(run(node, "user list")).contains("CN=web", "token until 2999-01-01T00:00:00Z");
         try (var redis = redis(node, app);
                 var other = redis(node, admin)) {
             assertThat(shas).map(redis::evalsha).containsExactly(0L, 1L, 2L, 3L);

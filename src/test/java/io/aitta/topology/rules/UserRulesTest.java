@@ -83,6 +83,57 @@ class UserRulesTest {
     }
 
     @Test
+    void certificatesAndExpiriesWaitForTheUpgradeToBeFinalized() {
+        topology = topology.toBuilder().setClusterVersion(5).build();
+        decide(create("app", "a"));
+        for (var command : List.of(
+                certified("web", "CN=web"),
+                create("web", "b").setExpiresMillis(1),
+                rotate("b", 0).setExpiresMillis(1))) {
+            assertThat(decide(command)).startsWith("UPGRADE_NOT_FINALIZED");
+        }
+    }
+
+    @Test
+    void aCertificateIdentityBelongsToOneUserWhoHasNoToken() {
+        topology = topology.toBuilder().setClusterVersion(6).build();
+        assertThat(decide(certified("app", "CN=app"))).isEqualTo("changed");
+        assertThat(decide(certified("app", "CN=app"))).isEqualTo("unchanged");
+        assertThat(decide(certified("web", "spiffe://example.org/web"))).isEqualTo("changed");
+
+        assertThat(decide(certified("other", "CN=app"))).startsWith("USER_EXISTS: user 'app' has this certificate");
+        for (var command : List.of(
+                rotate("a", 0),
+                create("other", "a").setCertificate("CN=other"),
+                certified("other", "CN=other").setExpiresMillis(1),
+                certified("other", "other"),
+                certified("other", "CN=other,O=Shop"),
+                certified("other", "spiffe://example.org/*"),
+                certified("other", Tokens.hashed("a")))) {
+            assertThat(decide(command)).startsWith("BAD_USER");
+        }
+    }
+
+    @Test
+    void anOverlapDoesNotExtendAnExpiry() {
+        topology = topology.toBuilder().setClusterVersion(6).build();
+        decide(create("app", "a").setExpiresMillis(1_200));
+        decide(rotate("b", 500).setExpiresMillis(9_000));
+
+        assertThat(expiries()).containsExactly(1_200L);
+        assertThat(app().getExpiresMillis()).isEqualTo(9_000);
+        assertThat(decide(rotate("b", 500).setExpiresMillis(9_999))).startsWith("USER_EXISTS");
+        assertThat(decide(rotate("c", 0).setExpiresMillis(-1))).startsWith("BAD_USER");
+    }
+
+    private static CreateUserRequest.Builder certified(String name, String identity) {
+        return CreateUserRequest.newBuilder()
+                .setName(name)
+                .addGrants("read-only")
+                .setCertificate(identity);
+    }
+
+    @Test
     void theHistoryHasNamesOnly() {
         decide(create("app", "a"));
         decide(alter().addGrants("admin"));

@@ -19,6 +19,7 @@ import io.aitta.platform.security.ConnectionGate;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Tls;
+import io.aitta.platform.security.TlsConnection;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.port.Client;
 import io.aitta.redis.port.Clients;
@@ -55,6 +56,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.jspecify.annotations.Nullable;
 
 /** The node's ports for Redis clients and for Sentinel clients, with or without TLS. */
 public final class RedisServer {
@@ -217,20 +219,18 @@ public final class RedisServer {
         }
 
         private void accept(SocketChannel channel, RoundEventLoop loop, boolean isExternal) {
-            protection
-                    .tls()
-                    .ifPresent(tls -> TlsHandlers.addTo(
-                            channel,
-                            tls.serverEngine(),
-                            services.fragments().tasks(),
-                            ConnectionGate.HANDSHAKE_TIMEOUT));
+            TlsConnection tls = protection.tls().map(Tls::accept).orElse(null);
+            if (tls != null) {
+                TlsHandlers.addTo(
+                        channel, tls.engine(), services.fragments().tasks(), ConnectionGate.HANDSHAKE_TIMEOUT);
+            }
             int bytes = CONNECTION_BYTES + (protection.tls().isPresent() ? Tls.CONNECTION_BYTES : 0);
             var budget = services.node().admission().memory();
             var aborted = new CompletableFuture<Void>();
             ClientConnection.open(gate, budget, channel.remoteAddress(), bytes, () -> aborted.complete(null))
                     .ifPresentOrElse(
                             admitted -> {
-                                var client = serve(channel, loop, isExternal, admitted);
+                                var client = serve(channel, loop, isExternal, admitted, tls);
                                 aborted.thenRun(client.outbox::disconnect);
                             },
                             () -> reject(channel, loop));
@@ -248,10 +248,18 @@ public final class RedisServer {
         }
 
         private Client serve(
-                SocketChannel channel, RoundEventLoop loop, boolean isExternal, ClientConnection admitted) {
+                SocketChannel channel,
+                RoundEventLoop loop,
+                boolean isExternal,
+                ClientConnection admitted,
+                @Nullable TlsConnection tls) {
             services.statistics().add(Statistics.Total.TOTAL_CONNECTIONS_RECEIVED, 1);
             var client = services.clients()
                     .connect(text(channel.remoteAddress()), text(channel.localAddress()), isExternal, isSentinel);
+            if (tls != null) {
+                client.setTls(tls);
+                admitted.watch(tls);
+            }
             services.permissions().authenticateImplicitly(client);
             if (protection.isOpen()) {
                 // There is no AUTH to wait for, and the connections of a pool may be silent for long.

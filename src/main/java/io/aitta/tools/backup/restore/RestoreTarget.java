@@ -164,6 +164,8 @@ public interface RestoreTarget {
                     .setNoScripts(user.getNoScripts())
                     .setFlush(!user.getNoFlush())
                     .setTokenHash(user.getTokenHash())
+                    .setCertificate(user.getCertificate())
+                    .setExpiresMillis(user.getExpiresMillis())
                     .build());
         }
 

@@ -12,6 +12,7 @@ import io.aitta.tools.cli.text.Json;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -51,6 +52,9 @@ final class TokenCommand extends CommandGroup {
         @Option(names = "--flush", description = UserCommand.FLUSH)
         private boolean allowsFlush;
 
+        @Mixin
+        private ExpiryMixin expiry;
+
         @Override
         public Integer call() {
             var grants = new ArrayList<Grant>();
@@ -58,7 +62,10 @@ final class TokenCommand extends CommandGroup {
             String line;
             try {
                 roles.forEach(role -> grants.addAll(Grant.parse(role)));
-                line = TokenFile.line(name, token, grants, !withholdsScripts, allowsFlush);
+                line = TokenFile.line(name, token, grants, !withholdsScripts, allowsFlush)
+                        + expiry.time()
+                                .map(time -> " " + TokenFile.EXPIRES + time)
+                                .orElse("");
             } catch (IllegalArgumentException wrong) {
                 throw CommandException.badInput(wrong.getMessage());
             }

@@ -22,11 +22,12 @@ import io.aitta.tools.cli.text.TextTable;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -51,7 +52,8 @@ final class UserCommand extends CommandGroup {
             + "for these, by name or prefix (orders.*). With a PREFIX, only for the keys and channels that begin with it.";
     static final String FLUSH =
             "The user may empty the tables that it may write (FLUSHDB), as their administrators may.";
-    private static final String TOKEN_JSON = "JSON: {\"epoch\",\"warnings\":[..],\"token\"}; no token with --hash";
+    private static final String TOKEN_JSON =
+            "JSON: {\"epoch\",\"warnings\":[..],\"token\"}; no token with --hash or --certificate";
 
     /** A command that changes one user. */
     abstract static class ForUser extends AdminCliCommand {
@@ -77,29 +79,40 @@ final class UserCommand extends CommandGroup {
                         + "random, not a password.")
         private @Nullable String hash;
 
+        @Mixin
+        private ExpiryMixin expiry;
+
+        final boolean hasTokenOptions() {
+            return hash != null || expiry.time().isPresent();
+        }
+
         /**
          * Sends a new token's hash to the cluster, and prints the token. With --hash, sends that hash instead.
          *
-         * @param change sends the request with the given hash
+         * @param change sends the request with the given hash and expiry, which is 0 for never
          */
-        final int issueToken(String what, Function<String, ChangeUserResponse> change) {
+        final int issueToken(String what, BiFunction<String, Long, ChangeUserResponse> change) {
+            var expires = expiry.time();
+            long expiresMillis = expires.map(Instant::toEpochMilli).orElse(0L);
             if (hash != null) {
-                return printChange(what, change.apply(hash));
+                return printChange(what, change.apply(hash, expiresMillis));
             }
             String token = Tokens.create();
             ChangeUserResponse response;
             try {
-                response = change.apply(Tokens.hashed(token));
+                response = change.apply(Tokens.hashed(token), expiresMillis);
             } catch (AittaException.OutcomeUnknown unknown) {
                 printResult(token, () -> Json.object().put("token", token));
                 throw new CommandException(
                         ExitStatus.OUTCOME_UNKNOWN,
                         CommandException.describe(unknown) + ". Keep the token, and repeat the command with --hash "
-                                + Tokens.hashed(token));
+                                + Tokens.hashed(token)
+                                + expires.map(time -> " and --expires " + time).orElse(""));
             }
             response.getWarningsList().forEach(this::warn);
             if (!isJson()) {
-                warn(sentence(what, response) + "; the token is shown only once");
+                warn(sentence(what, response) + "; the token is shown only once"
+                        + expires.map(time -> ", and expires at " + time).orElse(""));
             }
             return printResult(token, () -> Json.of(response).put("token", token));
         }
@@ -117,11 +130,20 @@ final class UserCommand extends CommandGroup {
                 "  aitta user create alice admin",
                 "  aitta user create orders-app read-write:orders,orders.* read-only:catalog > orders.token",
                 "  aitta user create cart read-write:orders/cart: read-only:catalog",
-                "  aitta user create reports read-only --no-scripts"
+                "  aitta user create billing read-write:bills --certificate spiffe://example.org/billing",
+                "  aitta user create reports read-only --no-scripts --expires 90d"
             })
     static final class CreateCommand extends WithToken {
         @Parameters(index = "1..*", arity = "1..*", paramLabel = GRANT, description = ROLES)
         private List<String> grants;
+
+        @Option(
+                names = "--certificate",
+                paramLabel = "IDENTITY",
+                description =
+                        "Create no token: the user is whoever has a client certificate with this SPIFFE id, or, if "
+                                + "it has none, with this common name (CN=NAME). The nodes need aitta.security.tls.client-authorities.")
+        private @Nullable String certificate;
 
         @Option(names = "--no-scripts", description = "The user may not store or run Lua scripts (EVAL, SCRIPT).")
         private boolean withholdsScripts;
@@ -136,8 +158,17 @@ final class UserCommand extends CommandGroup {
                     .addAllGrants(grants)
                     .setNoScripts(withholdsScripts)
                     .setFlush(allowsFlush);
-            return issueToken("created", hash -> admin().createUser(
-                            request.setTokenHash(hash).build()));
+            if (certificate != null) {
+                if (certificate.isEmpty() || hasTokenOptions()) {
+                    throw CommandException.badInput(
+                            "--certificate takes an identity, and neither --hash nor --expires");
+                }
+                return printChange(
+                        "created",
+                        admin().createUser(request.setCertificate(certificate).build()));
+            }
+            return issueToken("created", (hash, expires) -> admin().createUser(
+                            request.setTokenHash(hash).setExpiresMillis(expires).build()));
         }
     }
 
@@ -167,6 +198,7 @@ final class UserCommand extends CommandGroup {
                     .column("STORED IN", Row::storedIn)
                     .column("SCRIPTS", row -> row.user().getNoScripts() ? "no" : "yes")
                     .column("FLUSH", row -> mayFlush(row.user()) ? "yes" : "no")
+                    .column("CREDENTIAL", row -> credential(row.user()))
                     .column("OLD TOKENS UNTIL", row -> oldTokens(row.user()))
                     .column("GRANTS", row -> String.join(" ", row.user().getGrantsList()))
                     .of(Stream.concat(
@@ -183,6 +215,15 @@ final class UserCommand extends CommandGroup {
                             || grant.role() == Role.READ_WRITE
                                     && grant.keyPrefix().isEmpty()
                                     && !user.getNoFlush());
+        }
+
+        private static String credential(User user) {
+            if (!user.getCertificate().isEmpty()) {
+                return user.getCertificate();
+            }
+            return user.getExpiresMillis() == 0
+                    ? "token"
+                    : "token until " + Instant.ofEpochMilli(user.getExpiresMillis());
         }
 
         private static String oldTokens(User user) {
@@ -280,8 +321,8 @@ final class UserCommand extends CommandGroup {
                             "--overlap is a time such as 0, 10m or 7d, not '" + overlap + "'"))
                     .toMillis();
             var request = RotateTokenRequest.newBuilder().setName(name).setOverlapMillis(millis);
-            return issueToken("has a new token", hash -> admin().rotateToken(
-                            request.setTokenHash(hash).build()));
+            return issueToken("has a new token", (hash, expires) -> admin().rotateToken(
+                            request.setTokenHash(hash).setExpiresMillis(expires).build()));
         }
     }
 

@@ -6,7 +6,10 @@ import io.aitta.tools.cli.text.Text;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.BiFunction;
 
 /**
  * The TLS and token settings for a command's connections.
@@ -15,13 +18,40 @@ import java.util.Map;
  * @param ca a PEM file of trusted certificate authorities; empty for the JVM's default trust store
  * @param tokenFile a file containing only a token; empty if none. A token on the command line would be visible to all
  *     users of the machine
+ * @param certificate a PEM file with a client certificate, which also implies TLS; empty if none
+ * @param key a PEM file with the key of {@code certificate}
  */
-public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
+public record ConnectionSecurity(boolean tls, String ca, String tokenFile, String certificate, String key) {
+    public static final ConnectionSecurity NONE = new ConnectionSecurity(false, "", "", "", "");
+
     private static final int MAX_CHARACTERS = 512;
 
     public static ConnectionSecurity of(Map<String, String> environment) {
         return new ConnectionSecurity(
-                false, environment.getOrDefault("AITTA_CA", ""), environment.getOrDefault("AITTA_TOKEN_FILE", ""));
+                false,
+                environment.getOrDefault("AITTA_CA", ""),
+                environment.getOrDefault("AITTA_TOKEN_FILE", ""),
+                environment.getOrDefault("AITTA_CLIENT_CERT", ""),
+                environment.getOrDefault("AITTA_CLIENT_KEY", ""));
+    }
+
+    public boolean isEncrypted() {
+        return tls || !ca.isBlank() || !certificate.isBlank();
+    }
+
+    /** Passes the files of the client certificate to {@code use}, if there is one. Fails with bad input if they cannot be used. */
+    public <T> Optional<T> withCertificate(BiFunction<Path, Path, T> use) {
+        if (certificate.isBlank() != key.isBlank()) {
+            throw CommandException.badInput(
+                    "give both --client-cert and --client-key (or AITTA_CLIENT_CERT and AITTA_CLIENT_KEY)");
+        }
+        try {
+            return certificate.isBlank()
+                    ? Optional.empty()
+                    : Optional.of(use.apply(LocalPaths.of(certificate), LocalPaths.of(key)));
+        } catch (IllegalArgumentException wrong) {
+            throw CommandException.badInput("--client-cert and --client-key: " + wrong.getMessage());
+        }
     }
 
     /** Fails with bad input if a file cannot be used. */
@@ -35,6 +65,7 @@ public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
         } catch (IllegalArgumentException wrong) {
             throw CommandException.badInput("--ca (or AITTA_CA): " + wrong.getMessage());
         }
+        withCertificate(client::clientCertificate);
         if (tokenFile.isBlank()) {
             return;
         }

@@ -40,6 +40,20 @@ public abstract class GlobalOptions extends CommandGroup {
     private @Nullable String tokenFile;
 
     @Option(
+            names = "--client-cert",
+            paramLabel = "FILE",
+            scope = ScopeType.INHERIT,
+            description = "A PEM certificate that identifies the user if there is no token.")
+    private @Nullable String clientCertificate;
+
+    @Option(
+            names = "--client-key",
+            paramLabel = "FILE",
+            scope = ScopeType.INHERIT,
+            description = "Its key, in PKCS #8. Both are read again for each new connection.")
+    private @Nullable String clientKey;
+
+    @Option(
             names = {"-t", "--table"},
             paramLabel = "TABLE",
             scope = ScopeType.INHERIT,
@@ -86,7 +100,11 @@ public abstract class GlobalOptions extends CommandGroup {
                         tls || defaults.security().tls(),
                         Optional.ofNullable(ca).orElse(defaults.security().ca()),
                         Optional.ofNullable(tokenFile)
-                                .orElse(defaults.security().tokenFile())),
+                                .orElse(defaults.security().tokenFile()),
+                        Optional.ofNullable(clientCertificate)
+                                .orElse(defaults.security().certificate()),
+                        Optional.ofNullable(clientKey)
+                                .orElse(defaults.security().key())),
                 Optional.ofNullable(table).orElse(defaults.table()),
                 Optional.ofNullable(output).orElse(defaults.output()),
                 Optional.ofNullable(timeout).orElse(defaults.timeout()));

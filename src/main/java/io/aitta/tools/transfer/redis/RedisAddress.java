@@ -1,20 +1,19 @@
 package io.aitta.tools.transfer.redis;
 
+import io.aitta.common.TrustFile;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.CertificateFactory;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocketFactory;
-import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -80,19 +79,23 @@ public record RedisAddress(
     }
 
     Connection connect() throws IOException {
-        return new Connection(new HostAndPort(host, port), config());
+        return new Connection(new HostAndPort(host, port), config(null));
     }
 
-    /** Connects and logs in, for a caller that reads the replies itself. */
-    public Socket openSocket() throws IOException {
-        var config = config();
+    /**
+     * Connects and logs in, for a caller that reads the replies itself.
+     *
+     * @param certificate the client's certificate; null if it has none
+     */
+    public Socket openSocket(@Nullable KeyManager certificate) throws IOException {
+        var config = config(certificate);
         var socket = new DefaultJedisSocketFactory(new HostAndPort(host, port), config).createSocket();
         // The constructor logs in, and closes the socket if that fails.
         new Connection(() -> socket, config);
         return socket;
     }
 
-    private JedisClientConfig config() throws IOException {
+    private JedisClientConfig config(@Nullable KeyManager certificate) throws IOException {
         // Without this, Jedis would not check the host name.
         var parameters = new SSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
@@ -102,21 +105,17 @@ public record RedisAddress(
                 .timeoutMillis(TIMEOUT_MILLIS)
                 .ssl(tls)
                 .sslParameters(parameters)
-                .sslSocketFactory(ca == null ? null : trustingCa())
+                .sslSocketFactory(ca == null && certificate == null ? null : sockets(certificate))
                 .build();
     }
 
-    private SSLSocketFactory trustingCa() throws IOException {
-        try (var in = Files.newInputStream(ca)) {
-            var store = KeyStore.getInstance(KeyStore.getDefaultType());
-            store.load(null);
-            for (var certificate : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
-                store.setCertificateEntry("ca" + store.size(), certificate);
-            }
-            var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            trust.init(store);
+    private SSLSocketFactory sockets(@Nullable KeyManager certificate) throws IOException {
+        try {
             var context = SSLContext.getInstance("TLS");
-            context.init(null, trust.getTrustManagers(), null);
+            context.init(
+                    certificate == null ? null : new KeyManager[] {certificate},
+                    ca == null ? null : new TrustManager[] {new TrustFile(ca)},
+                    null);
             return context.getSocketFactory();
         } catch (GeneralSecurityException e) {
             throw new IOException("'" + ca + "' has no valid certificate: " + e.getMessage(), e);

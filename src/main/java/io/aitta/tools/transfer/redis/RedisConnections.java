@@ -46,7 +46,7 @@ final class RedisConnections implements RedisInfo.Queries, Closeable {
     /** Opens a connection that the caller owns. */
     static Socket connect(RedisAddress server) throws IOException {
         try {
-            return server.openSocket();
+            return server.openSocket(null);
         } catch (JedisException e) {
             throw RedisRows.failure(e);
         }

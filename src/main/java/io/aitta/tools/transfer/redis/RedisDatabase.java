@@ -98,7 +98,7 @@ final class RedisDatabase implements AutoCloseable {
 
     private static Socket connect(RedisAddress address) throws IOException {
         try {
-            return address.openSocket();
+            return address.openSocket(null);
         } catch (JedisConnectionException e) {
             throw RedisRows.failure(e);
         } catch (JedisException e) {

@@ -4,6 +4,7 @@ import io.aitta.api.ApiException;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.Principal;
+import io.aitta.platform.security.TlsConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;
@@ -51,7 +52,7 @@ public final class TokenGuard implements HttpGuard {
             return Verdict.admitted(UNKNOWN_CALLER);
         }
         try {
-            Principal caller = access.caller(authorization(request));
+            Principal caller = access.caller(authorization(request), TlsConnection.of(request));
             return new Verdict(caller.name(), rejection(caller, wanted), () -> rejection(caller, wanted), caller);
         } catch (AccessDenied denied) {
             boolean isOpen = wanted.need() == RequiredPermission.READ
@@ -91,7 +92,8 @@ public final class TokenGuard implements HttpGuard {
                     StandardCharsets.UTF_8);
             return "Bearer " + userAndPassword.substring(userAndPassword.indexOf(':') + 1);
         } catch (IllegalArgumentException garbage) {
-            return null;
+            // Not null, or the request would run as the user of the client's certificate.
+            return "";
         }
     }
 }

@@ -13,7 +13,7 @@ import java.util.List;
  * logged.
  *
  * @param mayFlush whether the user may empty the tables that it may write. An administrator of a table always may
- * @param expiresMillis when the token expires, in Unix milliseconds; {@link #NEVER} unless the token has been rotated
+ * @param expiresMillis when the token expires, in Unix milliseconds; {@link #NEVER} if it does not
  */
 record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolean mayFlush, long expiresMillis)
         implements Principal {
@@ -27,7 +27,11 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
         var grants = user.getGrantsList().stream()
                 .flatMap(grant -> Grant.parse(grant).stream())
                 .toList();
-        return new TokenEntry(user.getName(), grants, !user.getNoScripts(), !user.getNoFlush(), NEVER);
+        return new TokenEntry(user.getName(), grants, !user.getNoScripts(), !user.getNoFlush(), expiryOf(user));
+    }
+
+    static long expiryOf(User user) {
+        return user.getExpiresMillis() == 0 ? NEVER : user.getExpiresMillis();
     }
 
     @Override
@@ -82,7 +86,7 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
             throw denied(lacksTable + ": this request is not limited to its key prefixes");
         }
         throw denied("lacks the grant '" + KeyPrefixes.grantFor(role.word(), table, key) + "'")
-                .loggedAs("the token of '" + name + "' " + lacksTable + " or a prefix of the key");
+                .loggedAs("the user '" + name + "' " + lacksTable + " or a prefix of the key");
     }
 
     @Override
@@ -103,7 +107,7 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
     }
 
     private AccessDenied denied(String why) {
-        return new AccessDenied(ErrorReason.PERMISSION_DENIED, "the token of '" + name + "' " + why);
+        return new AccessDenied(ErrorReason.PERMISSION_DENIED, "the user '" + name + "' " + why);
     }
 
     TokenEntry expiringAt(long millis) {
@@ -117,6 +121,7 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
                 .addAllGrants(grants.stream().map(Grant::toString).toList())
                 .setNoScripts(!mayUseScripts)
                 .setNoFlush(!mayFlush)
+                .setExpiresMillis(expiresMillis == NEVER ? 0 : expiresMillis)
                 .build();
     }
 }

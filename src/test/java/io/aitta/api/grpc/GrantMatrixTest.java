@@ -206,7 +206,7 @@ class GrantMatrixTest {
                 for (String key : List.of(FOREIGN, "other:missing")) {
                     assertThat(send(cart, "Get", "table: 'one' key: '" + key + "'"))
                             .allSatisfy(reply -> assertThat(reply.text())
-                                    .contains("the token of 'cart' lacks the grant 'read-only:one/other:'"));
+                                    .contains("the user 'cart' lacks the grant 'read-only:one/other:'"));
                 }
             } catch (Exception e) {
                 throw new AssertionError(e);

@@ -203,7 +203,7 @@ class KeyGrantsTest {
         String denial = text(app, existing);
         assertThat(denial)
                 .as("%s", existing)
-                .matches("-NOPERM the token of 'app' lacks the grant 'read-\\w+:" + table + "/other:'");
+                .matches("-NOPERM the user 'app' lacks the grant 'read-\\w+:" + table + "/other:'");
         assertThat(text(app, missing)).isEqualTo(denial);
         app.call("MULTI");
         assertThat(text(app, existing)).isEqualTo(denial);
@@ -338,7 +338,7 @@ class KeyGrantsTest {
                 "ft.search wide *; ft.search alias *; ft.aggregate wide * load *; ft.tagvals wide f; ft.info wide")) {
             assertThat(text(app, words(line)))
                     .as(line)
-                    .startsWith("-NOPERM the token lacks the grant 'read-only:" + table + "/o'");
+                    .startsWith("-NOPERM the user lacks the grant 'read-only:" + table + "/o'");
         }
         app.call("MULTI");
         app.call("FT.SEARCH", "wide", "*");

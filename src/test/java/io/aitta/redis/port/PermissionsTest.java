@@ -157,7 +157,7 @@ class PermissionsTest {
         client.call("MULTI");
         client.call("EVALSHA", sha, "0");
         access.replace(tokens(List.of(line("ops", ADMIN, "admin") + " no-scripts")));
-        String denied = "-NOPERM the token of 'ops' may not use scripts: it has 'no-scripts'";
+        String denied = "-NOPERM the user 'ops' may not use scripts: it has 'no-scripts'";
         assertThat(client.call("EXEC")).isEqualTo(List.of(denied));
         for (String command : List.of(
                 "EVAL return 0",
@@ -342,7 +342,7 @@ class PermissionsTest {
         client.call("SELECT", "orders");
         assertThat(client.call("GET", "a")).isNull();
         assertThat((String) client.call("SET", "a", "1"))
-                .isEqualTo("-NOPERM the token of 'writer' lacks the grant 'read-write:orders'");
+                .isEqualTo("-NOPERM the user 'writer' lacks the grant 'read-write:orders'");
         client.call("AUTH", READER);
         assertThat((String) client.call("GET", "a")).startsWith("-NOPERM ");
         assertThat((String) client.call("CLIENT", "LIST")).startsWith("-NOPERM ");

@@ -194,7 +194,7 @@ public final class ScriptCall {
     }
 
     private RedisException denied(boolean writes, ByteString key, String command) {
-        return new RedisException("NOPERM the token lacks the grant '"
+        return new RedisException("NOPERM the user lacks the grant '"
                 + KeyPrefixes.grantFor(
                         writes ? "read-write" : "read-only", call.table().getName(), key)
                 + "', so the script cannot run '" + command + "'");

@@ -139,7 +139,7 @@ final class PendingSearch {
                 .findFirst();
         denied.ifPresent(prefix -> fail(new RedisException(
                 ErrorReason.PERMISSION_DENIED,
-                "NOPERM the token lacks the grant '" + KeyPrefixes.grantFor("read-only", table, prefix)
+                "NOPERM the user lacks the grant '" + KeyPrefixes.grantFor("read-only", table, prefix)
                         + "', and the index covers those keys")));
         return denied.isPresent();
     }

@@ -141,12 +141,17 @@ public final class TokenAuthorizer implements Authorizer {
 
     private record Lookup(Accepted in, Optional<TokenEntry> holder) {}
 
+    private record TableKeys(TokenEntry holder, String table, KeyPrefixes readable, KeyPrefixes writable) {}
+
     private final class TokenPrincipal implements Principal {
         private final String hash;
         private final String name;
         private volatile Lookup found;
         /** The grants at the last call of {@link #takeRemovedGrants}. */
         private volatile List<Grant> reported;
+
+        /** The last result of {@link #keys}. Sorting the prefixes for each request would add 10 % to a pipelined GET. */
+        private volatile @Nullable TableKeys lastKeys;
 
         /** Null if the caller has sent a token. */
         private final @Nullable ClientCertificate certificate;
@@ -228,7 +233,17 @@ public final class TokenAuthorizer implements Authorizer {
 
         @Override
         public KeyPrefixes keys(Role role, String table) {
-            return holder().keys(role, table);
+            var holder = holder();
+            if (role == Role.ADMIN || holder.has(role, table)) {
+                return holder.keys(role, table);
+            }
+            var known = lastKeys;
+            if (known == null || known.holder() != holder || !known.table().equals(table)) {
+                known = new TableKeys(
+                        holder, table, holder.keys(Role.READ_ONLY, table), holder.keys(Role.READ_WRITE, table));
+                lastKeys = known;
+            }
+            return role == Role.READ_ONLY ? known.readable() : known.writable();
         }
 
         @Override

@@ -215,7 +215,9 @@ public final class CommandDispatcher {
         int key = command.keys().isMovable()
                 ? command.keysOf(request).stream().findFirst().orElse(0)
                 : command.keys().first();
-        if (key > 0 && (plan instanceof Waiter waiter ? waiter.attempt : plan) instanceof Plan.Keyed keyed) {
+        if (key > 0
+                && key < request.size()
+                && (plan instanceof Waiter waiter ? waiter.attempt : plan) instanceof Plan.Keyed keyed) {
             if (keyed.fragments().size() == 1) {
                 context.setKey(keyed.fragments().get(0).partition, request.raw(key));
             }

@@ -13,6 +13,7 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.proto.v1.User;
 import io.aitta.tools.transfer.IndexDefinitions;
 import io.aitta.tools.transfer.PartitionStream;
 import io.aitta.tools.transfer.ToolServices;
@@ -37,6 +38,11 @@ public interface BackupSource {
 
     /** Reads users and scripts, which needs an administrator's token. */
     ClusterData clusterData();
+
+    /** The users of {@link #clusterData}, which are much cheaper to read than the scripts. */
+    default List<User> users() {
+        return clusterData().users();
+    }
 
     /**
      * Returns partitions with their sizes and the state of their replicas. These only serve to estimate the time that
@@ -102,10 +108,15 @@ public interface BackupSource {
                                     .build());
                     scripts.addAll(page.getScriptsList());
                 }
-                var users = client.admin()
+                return new ClusterData(users(), scripts);
+            }
+
+            @Override
+            public List<User> users() {
+                return client.admin()
                         .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
-                        .listUsers(ListUsersRequest.newBuilder().setHashes(true).build());
-                return new ClusterData(users.getUsersList(), scripts);
+                        .listUsers(ListUsersRequest.newBuilder().setHashes(true).build())
+                        .getUsersList();
             }
 
             @Override

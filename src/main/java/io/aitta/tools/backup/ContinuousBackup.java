@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * continues during the hours that one of them may take. A table that a load has replaced is copied alone: see {@link TableSwitch}.
  *
  * <p>Four tasks run in threads of their own, and each is retried for as long as it fails: {@link #ship},
- * {@link #merge}, {@link #backUpIfDue} and {@link #report}. All state is in the repository. While another process
+ * {@link #merge}, {@link #backUpIfDue}, {@link #report} and {@link #followUsers}. All state is in the repository. While another process
  * writes the log, this one runs none of the last three. Only {@link #stop} may be called from other threads.
  */
 public final class ContinuousBackup implements AutoCloseable {
@@ -135,6 +135,8 @@ public final class ContinuousBackup implements AutoCloseable {
      */
     private volatile @Nullable ClusterData offered;
 
+    private final Object offerLock = new Object();
+
     private long mergedBefore;
 
     /** When the catalog was last read, by the log's steady clock; empty if it must be read again. */
@@ -187,6 +189,7 @@ public final class ContinuousBackup implements AutoCloseable {
                 threads.add(start("merging the log", second, MAX_RETRY_PAUSE, this::merge));
                 threads.add(start("the full backup or the retention", second, MAX_RETRY_PAUSE, this::backUpIfDue));
                 threads.add(start("reporting to the cluster", REPORT_INTERVAL, REPORT_INTERVAL, this::report));
+                threads.add(start("reading the users", second, MAX_RETRY_PAUSE, this::followUsers));
                 pause(Long.MAX_VALUE);
             } finally {
                 stop();
@@ -498,13 +501,31 @@ public final class ContinuousBackup implements AutoCloseable {
         }
         record();
         if (!options.scope().tablesOnly()) {
+            offerClusterData();
+        }
+        return false;
+    }
+
+    /** A change of the users does not wait for the next report: a restore of the time in between would bring back a revoked user. */
+    boolean followUsers() {
+        var last = offered;
+        if (isWriting()
+                && !options.scope().tablesOnly()
+                && (last == null || !last.users().equals(source.users()))) {
+            offerClusterData();
+        }
+        return false;
+    }
+
+    private void offerClusterData() {
+        // Two threads call this method, and an older reading must not replace a newer one.
+        synchronized (offerLock) {
             ClusterData data = source.clusterData();
             if (!data.equals(offered)) {
                 offered = data;
                 shipper.offer(data);
             }
         }
-        return false;
     }
 
     /**

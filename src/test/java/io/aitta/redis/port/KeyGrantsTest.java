@@ -243,17 +243,40 @@ class KeyGrantsTest {
         assertThat(app.call("KEYS", "other:*")).isEqualTo(List.of());
         assertThat(app.call("SCAN", "0", "MATCH", "other:s*", "COUNT", "1")).isEqualTo(List.of("0", List.of()));
         var found = new ArrayList<Object>();
+        var cursors = new ArrayList<String>();
         String cursor = "0";
         do {
             var page = (List<?>) app.call("SCAN", cursor, "COUNT", "1");
             cursor = (String) page.get(0);
+            cursors.add(cursor);
             found.addAll((List<?>) page.get(1));
         } while (!cursor.equals("0"));
         assertThat(found).containsExactlyInAnyOrder("own:1", "mine:2", "shared:3");
+        assertThat(cursors)
+                .as("cursors that end within a partition")
+                .allMatch(next -> Long.parseLong(next) % (256 / partitions) == 0);
         assertThat(inScript(words("keys own:*"))).isEqualTo("[own:1]");
         assertThat(inScript(words("keys *"))).contains("NOPERM");
         assertThat(inScript(words("scan 0 match own:* match *"))).contains("NOPERM");
         assertThat(app.call("INFO", "keyspace")).asString().doesNotContain("keys=");
+    }
+
+    /** A scan that continued at the other hash's field would skip "a", and so show that "a" is before that field. */
+    @Test
+    void aCursorOfAnotherHashDoesNotPositionAScan() {
+        String other = aitta.createTable().name();
+        prepare(1);
+        String fields = EveryCommand.repeated(600, i -> "m" + i + " v");
+        text(app, words("hset own:h a v z v"));
+        text(app, words("hset own:\u0080 a v z v"));
+        text(ops, words("hset own:\u0081 " + fields));
+        var ofPort = (List<?>) ops.call("HSCAN", "own:\u0081", "0");
+        assertThat(text(app, words("hscan own:\u0080 " + ofPort.get(0)))).isEqualTo("[0, [a, v, z, v]]");
+
+        ops.call("SELECT", other);
+        text(ops, words("hset own:h " + fields));
+        var ofScript = (List<?>) ops.call("EVAL", RUN_ARGUMENTS, "0", "hscan", "own:h", "0");
+        assertThat(inScript(words("hscan own:h " + ofScript.get(0)))).isEqualTo("[0, [a, v, z, v]]");
     }
 
     @Test
@@ -338,7 +361,7 @@ class KeyGrantsTest {
                 "ft.search wide *; ft.search alias *; ft.aggregate wide * load *; ft.tagvals wide f; ft.info wide")) {
             assertThat(text(app, words(line)))
                     .as(line)
-                    .startsWith("-NOPERM the user lacks the grant 'read-only:" + table + "/o'");
+                    .startsWith("-NOPERM the user lacks the grant 'read-only:" + table + "',");
         }
         app.call("MULTI");
         app.call("FT.SEARCH", "wide", "*");
@@ -378,6 +401,12 @@ class KeyGrantsTest {
             assertThat(text(app, words(line.formatted(hidden))).replace(hidden, "none"))
                     .isEqualTo(text(app, words(line.formatted("none"))));
         }
+    }
+
+    @Test
+    void aSubcommandWithoutItsKeyIsNoDenialAndNoFault() {
+        prepare(1);
+        assertThat(app.call("XINFO", "HELP")).asString().contains("STREAM");
     }
 
     @Test

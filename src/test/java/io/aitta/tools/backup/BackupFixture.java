@@ -96,9 +96,11 @@ public abstract class BackupFixture extends SingleNodeFixture {
         }
 
         /** Other tests leave scripts in the shared node. */
+        volatile ClusterData clusterData = ClusterData.NONE;
+
         @Override
         public ClusterData clusterData() {
-            return ClusterData.NONE;
+            return clusterData;
         }
 
         @Override

@@ -74,11 +74,14 @@ class ClusterBackupTest {
             createUser(node, "reader", "admin");
 
             var untrusted = as(admin, node, "restore " + backups);
-            assertThat(untrusted.out()).contains("2 keys", "left out 2 users");
-            assertThat(untrusted.err()).contains("not encrypted", "--resume --with-users. It has: app, reader");
+            assertThat(untrusted.out()).contains("2 keys", "left out 4 users");
+            assertThat(untrusted.err())
+                    .contains("not encrypted", "--resume --with-users. It has: app, guest, reader, web");
             assertThat(untrusted.status()).isEqualTo(1);
             assertThat(run(node, "user list")).doesNotContain("app");
-            as(admin, node, "restore " + backups + " --resume --with-users");
+            assertThat(as(admin, node, "restore " + backups + " --resume --with-users")
+                            .err())
+                    .doesNotContain("no keys were loaded");
             assertThat(run(node, "user list")).contains("app");
 
             run(node, "user revoke app");

@@ -13,6 +13,7 @@ import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.StoredScript;
+import io.aitta.proto.v1.User;
 import io.aitta.tools.backup.ContinuousBackup.Tuning;
 import io.aitta.tools.backup.Manifest.Scope;
 import io.aitta.tools.cli.Shell;
@@ -272,6 +273,22 @@ class ContinuousBackupTest extends BackupFixture {
         IntStream.range(10, 40).forEach(i -> put("u", "key-" + i, "again"));
         ship();
         assertThat(restored("u", null)).hasSize(30).isEqualTo(content("u"));
+    }
+
+    @Test
+    void aRevokedUserLeavesTheLogBeforeTheNextReport() throws IOException {
+        source.clusterData =
+                new ClusterData(List.of(User.newBuilder().setName("eve").build()), List.of());
+        begin();
+        backup.report();
+        ship();
+
+        source.clusterData = ClusterData.NONE;
+        backup.followUsers();
+        ship();
+
+        var log = BackupRepository.in(root).log();
+        assertThat(log.head(log.list()).orElseThrow().newest().clusterData()).contains(ClusterData.NONE);
     }
 
     @Test

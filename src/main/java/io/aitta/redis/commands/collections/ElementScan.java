@@ -59,12 +59,13 @@ public final class ElementScan {
 
     private RedisReply hash(KeySpace keys) throws Rejected {
         var hash = HashCommands.open(call, keys);
-        var start = FieldCursors.resolve(keys, call.bytes(1), hash, cursor);
+        var id = FieldCursors.identify(call.table().getName(), call.bytes(1));
+        var start = FieldCursors.resolve(keys, id, hash, cursor);
         boolean isSmall = cursor == 0 && HashCommands.isSmall(hash);
         long[] next = {0};
         hash.visit(start.from(), (name, value) -> {
             if (isFull(isSmall)) {
-                next[0] = FieldCursors.issue(call.bytes(1), new FieldCursors.Position(name, start.restarts()));
+                next[0] = FieldCursors.issue(id, new FieldCursors.Position(name, start.restarts()));
                 return false;
             }
             // The value counts even if the reply leaves it out, because it was read.

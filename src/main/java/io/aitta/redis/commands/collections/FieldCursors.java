@@ -1,5 +1,6 @@
 package io.aitta.redis.commands.collections;
 
+import com.google.common.hash.HashCode;
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
@@ -7,6 +8,7 @@ import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
 import io.aitta.redis.commands.RedisException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -43,8 +45,8 @@ public final class FieldCursors {
      */
     record Position(ByteString from, int restarts) {}
 
-    /** The fingerprints of a key and of a name. Tables need not be told apart, because the name is the same in all. */
-    private record Id(long key, long name) {}
+    /** @param hash see {@link #identify} */
+    private record Id(HashCode hash, long fingerprint) {}
 
     /** The least recently used first. */
     @GuardedBy("FieldCursors.class")
@@ -60,26 +62,38 @@ public final class FieldCursors {
         return cursor % 2 == 1;
     }
 
-    /** The cursor for a position in the hash at a key. */
-    static long issue(ByteString key, Position position) {
+    /**
+     * Identifies the hash at a key, with a digest that nobody can make collide. A user who got the cached position of another
+     * user's hash could learn its field name, by watching where a scan of their own hash continues.
+     */
+    static HashCode identify(String table, ByteString key) {
+        return Hashing.sha256()
+                .newHasher()
+                .putString(table + "/", StandardCharsets.UTF_8)
+                .putBytes(key.asReadOnlyByteBuffer())
+                .hash();
+    }
+
+    /** The cursor for a position in a hash. */
+    static long issue(HashCode id, Position position) {
         long fingerprint = fingerprintOf(position.from);
         // A copy, because the name may be a view of a larger array.
         var name = ByteString.copyFrom(position.from.asReadOnlyByteBuffer());
-        cache(new Id(fingerprintOf(key), NEWEST), name);
-        cache(new Id(fingerprintOf(key), fingerprint), name);
+        cache(new Id(id, NEWEST), name);
+        cache(new Id(id, fingerprint), name);
         return fingerprint << FINGERPRINT_AT | (long) position.restarts << RESTARTS_AT | 1;
     }
 
     /** @throws RedisException if the scan has restarted too often */
-    static Position resolve(KeySpace keys, ByteString key, HashValue hash, long cursor) {
+    static Position resolve(KeySpace keys, HashCode id, HashValue hash, long cursor) {
         if (!isIssuedHere(cursor)) {
             return new Position(ByteString.EMPTY, 0);
         }
         int restarts = (int) (cursor >>> RESTARTS_AT & MAX_RESTARTS);
         long fingerprint = cursor >>> FINGERPRINT_AT;
-        var name = cached(new Id(fingerprintOf(key), fingerprint));
+        var name = cached(new Id(id, fingerprint));
         // If the pages of a scan alternate between replicas, the field is a few pages after this process's last page.
-        var newest = name == null ? cached(new Id(fingerprintOf(key), NEWEST)) : null;
+        var newest = name == null ? cached(new Id(id, NEWEST)) : null;
         if (newest != null) {
             name = search(keys, hash, fingerprint, newest, null);
         }

@@ -11,6 +11,7 @@ import io.aitta.redis.port.Plan;
 import io.aitta.redis.port.Reply;
 import io.aitta.redis.port.Request;
 import io.aitta.redis.port.ScanCursors;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -32,7 +33,8 @@ public final class HashScans {
 
     public static Plan scan(Request request) {
         var options = ScanOptions.read(request, 3, true);
-        String scope = request.client.table() + '\0' + request.text(1);
+        // UTF-8 would give different binary keys the same scope, so that one user could continue at another's field.
+        String scope = request.client.table() + '\0' + request.bytes(1).toString(StandardCharsets.ISO_8859_1);
         var services = request.services;
         long cursor = ScanOptions.cursor(request, 2);
         if (FieldCursors.isIssuedHere(cursor) || request.isQueued() && cursor == 0) {

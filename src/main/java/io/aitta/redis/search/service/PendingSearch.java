@@ -134,14 +134,15 @@ final class PendingSearch {
      * @return whether the search has failed
      */
     boolean failIfDenied(Schema schema, String table) {
-        var denied = schema.prefixes().stream()
-                .filter(prefix -> !query.readable().includes(prefix))
-                .findFirst();
-        denied.ifPresent(prefix -> fail(new RedisException(
-                ErrorReason.PERMISSION_DENIED,
-                "NOPERM the user lacks the grant '" + KeyPrefixes.grantFor("read-only", table, prefix)
-                        + "', and the index covers those keys")));
-        return denied.isPresent();
+        boolean isDenied = !query.readable().includesAll(KeyPrefixes.of(schema.prefixes()));
+        if (isDenied) {
+            // The index's prefixes may be those of another user, so the message does not name them.
+            fail(new RedisException(
+                    ErrorReason.PERMISSION_DENIED,
+                    "NOPERM the user lacks the grant 'read-only:" + table
+                            + "', or one for each key prefix of the index"));
+        }
+        return isDenied;
     }
 
     /** Who may continue a cursor that this search opens: a caller with the same grants for the same partition. */

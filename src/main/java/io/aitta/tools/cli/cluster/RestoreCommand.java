@@ -194,7 +194,8 @@ final class RestoreCommand extends AdminCliCommand {
     private int report(Restore.Result result, Duration took) {
         result.warnings().forEach(this::warn);
         // The cluster does not know whether that restore was interrupted, or a later one before it had begun its loads.
-        boolean hasLoadedNothing = result.replacedEarlier() == result.tables().size();
+        boolean hasLoadedNothing =
+                result.replacedEarlier() == result.tables().size() && !(withUsers && result.users() > 0);
         if (hasLoadedNothing) {
             warn(
                     "no keys were loaded: the last restore with these options had replaced all its tables, and is complete now."

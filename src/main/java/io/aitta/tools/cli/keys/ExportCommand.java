@@ -343,7 +343,9 @@ final class ExportCommand extends CliCommand {
         } catch (PartitionRows.Failure e) {
             throw CommandException.rejected(e.getMessage() + (transfer.isPipe() ? "" : ", and continue with --resume"));
         } catch (AittaException e) {
-            throw transfer.isPipe() || e.reason() == ErrorReason.TABLE_NOT_FOUND
+            throw transfer.isPipe()
+                            || e.reason() == ErrorReason.TABLE_NOT_FOUND
+                            || e.reason() == ErrorReason.PERMISSION_DENIED
                     ? e
                     : new CommandException(
                             ExitStatus.of(e),

@@ -96,7 +96,7 @@ class ClusterBackupTest {
 
             run(node, "user revoke app");
             run(node, "user revoke reader");
-            assertThat(run(node, "restore " + encrypted + " --overwrite")).contains("5 scripts, 2 users from backup 1");
+            assertThat(run(node, "restore " + encrypted + " --overwrite")).contains("5 scripts, 4 users from backup 1");
             hasEverything(node);
         }
     }

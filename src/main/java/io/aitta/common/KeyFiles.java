@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
 import java.net.Socket;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -44,9 +45,20 @@ public final class KeyFiles extends X509ExtendedKeyManager {
         } catch (IOException | GeneralSecurityException | IllegalArgumentException wrong) {
             throw new IllegalArgumentException(
                     "expected a PEM certificate in " + certificate + ", and its PKCS #8 key without a password in "
-                            + key + " (" + wrong + ")",
+                            + key + " (" + describe(wrong) + ")",
                     wrong);
         }
+    }
+
+    /** The message of a file's error is only its path, and the JDK's other messages repeat the class names of their causes. */
+    private static String describe(Exception wrong) {
+        Throwable cause = wrong;
+        while (cause.getCause() != null) {
+            cause = cause.getCause();
+        }
+        return cause instanceof FileSystemException unreadable
+                ? unreadable.getFile() + " cannot be read"
+                : String.valueOf(cause.getMessage());
     }
 
     private Pair read() throws IOException, GeneralSecurityException {

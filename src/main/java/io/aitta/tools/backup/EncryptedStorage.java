@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Throwables;
-import com.google.common.collect.Iterables;
 import com.google.common.primitives.Bytes;
 import io.aitta.tools.backup.BackupException.MissingKey;
 import io.aitta.tools.backup.BackupException.Unauthentic;
@@ -132,7 +131,8 @@ final class EncryptedStorage implements BackupStorage {
     @Override
     public Upload create(String name) throws IOException {
         markIfNew();
-        var key = Iterables.getLast(keys.current());
+        var all = keys.current();
+        var key = all.get(all.size() - 1);
         var header = new Header(key.id(), locationId());
         var upload = stored.create(name);
         try {

@@ -14,7 +14,8 @@ import io.aitta.api.http.ApiRoute;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.OptionsProto;
-import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -62,16 +63,16 @@ final class ApiMarkdown {
 
     /** A table of HTTP routes, with links to their methods. */
     String routes(List<ApiRoute> routes) {
-        line("| route | operation | description |\n| --- | --- | --- |");
+        line("| route | operation |\n| --- | --- |");
         for (ApiRoute route : routes) {
-            String summary = cell(ProtoOptions.get(route.rpc(), OptionsProto.summary));
-            line("| `%s %s` | %s | %s |", route.method(), route.path(), link(route.name(), route.rpc()), summary);
+            line("| `%s %s` | %s |", route.method(), route.path(), link(route.name(), route.rpc()));
         }
         return text.toString();
     }
 
     private void service(ServiceDescriptor service) {
         line("\n## The %s service\n\n%s\n", service.getName(), prose(comments.of(service)));
+        line("Unless a method names another role, it needs %s.\n", usualRole(service));
         text.append("Methods:");
         String separator = " ";
         for (MethodDescriptor method : service.getMethods()) {
@@ -93,10 +94,9 @@ final class ApiMarkdown {
         heading(method, comment.isEmpty() ? ProtoOptions.get(method, OptionsProto.summary) : comment);
         line("- Request: %s%s", method.isClientStreaming() ? "a stream of " : "", link(method.getInputType()));
         line("- Response: %s%s", method.isServerStreaming() ? "a stream of " : "", link(method.getOutputType()));
-        line("- Role: %s", role(method));
-        ApiRoute.of(method.getService(), NO_CALLS).stream()
-                .filter(route -> route.rpc().equals(method))
-                .forEach(route -> line("- HTTP: `%s /aitta/v1%s`", route.method(), route.path()));
+        if (!role(method).equals(usualRole(method.getService()))) {
+            line("- Role: %s", role(method));
+        }
         if (method.getOptions().getIdempotencyLevel() != IdempotencyLevel.IDEMPOTENCY_UNKNOWN) {
             line("- Safe to retry");
         }
@@ -105,16 +105,22 @@ final class ApiMarkdown {
         }
     }
 
+    /** The role that most methods of the service need. */
+    private static String usualRole(ServiceDescriptor service) {
+        var roles = service.getMethods().stream().map(ApiMarkdown::role).toList();
+        return Collections.max(roles, Comparator.comparingInt(role -> Collections.frequency(roles, role)));
+    }
+
     private static String role(MethodDescriptor method) {
         var access = ProtoOptions.get(method, OptionsProto.access);
-        String table = "the table in `" + access.getTable() + "`";
+        String table = "the request's table";
         String scope = " for " + (access.getTable().isEmpty() ? "all tables" : table);
-        scope = access.getByKey() ? " for the request's keys in " + table : scope;
+        scope = access.getByKey() ? " for the request's keys" : scope;
         scope += !access.getFlush()
                 ? ""
                 : ", and the right to flush"
                         + (access.getByKey() ? " unless the keys share a prefix or a hash tag" : "");
-        String orAll = access.getTable().isEmpty() ? "" : ", or for all tables if that field is empty";
+        String orAll = access.getTable().isEmpty() ? "" : ", or for all tables if it names none";
         return switch (access.getRole()) {
             case ROLE_ANY_TOKEN ->
                 access.getTable().isEmpty() ? "any token" : "`read-only` for some keys of " + table + orAll;
@@ -130,25 +136,29 @@ final class ApiMarkdown {
             return;
         }
         heading(message, comments.of(message));
-        line(message.getFields().isEmpty() ? "No fields." : "| field | type | description |\n| --- | --- | --- |");
+        if (message.getFields().isEmpty()) {
+            line("No fields.");
+        }
         for (FieldDescriptor field : message.getFields()) {
-            var notes = new ArrayList<String>();
-            if (field.getOptions().getDeprecated()) {
-                notes.add("**Deprecated.**");
-            }
             var oneof = field.getRealContainingOneof();
-            if (oneof != null) {
-                notes.add("One of `" + oneof.getName() + "`.");
-                if (oneof.getField(0).equals(field)) {
-                    notes.add(cell(comments.of(oneof)));
-                }
+            if (oneof == null) {
+                field("", field);
+            } else if (oneof.getField(0).equals(field)) {
+                item("", "`" + oneof.getName() + "` (one of the following)", cell(comments.of(oneof)));
+                oneof.getFields().forEach(alternative -> field("  ", alternative));
             }
-            notes.add(cell(comments.of(field)));
-            notes.removeIf(String::isEmpty);
-            line("| `%s` | %s | %s |", field.getName(), type(field), String.join(" ", notes));
         }
         message.getNestedTypes().forEach(this::message);
         message.getEnumTypes().forEach(this::enumeration);
+    }
+
+    private void field(String indent, FieldDescriptor field) {
+        String deprecated = field.getOptions().getDeprecated() ? "**Deprecated.** " : "";
+        item(indent, "`%s` (%s)".formatted(field.getName(), type(field)), deprecated + cell(comments.of(field)));
+    }
+
+    private void item(String indent, String name, String description) {
+        line("%s- %s%s", indent, name, description.isEmpty() ? "" : ": " + description.strip());
     }
 
     private String type(FieldDescriptor field) {
@@ -172,14 +182,14 @@ final class ApiMarkdown {
         for (EnumValueDescriptor value : type.getValues()) {
             var group = comments.groupAt(value);
             group.ifPresent(title -> line("\n**%s**\n", cell(title)));
-            if (group.isPresent() || value.getIndex() == 0) {
-                line(
-                        errors
-                                ? "| reason | status | retry after | description |\n| --- | --- | --- | --- |"
-                                : "| value | number | description |\n| --- | --- | --- |");
+            if (!errors) {
+                item("", "`%s` (%d)".formatted(value.getName(), value.getNumber()), cell(comments.of(value)));
+                continue;
             }
-            String details = errors ? statusAndDelay(value) : Integer.toString(value.getNumber());
-            line("| `%s` | %s | %s |", value.getName(), details, cell(comments.of(value)));
+            if (group.isPresent() || value.getIndex() == 0) {
+                line("| reason | status | retry after | description |\n| --- | --- | --- | --- |");
+            }
+            line("| `%s` | %s | %s |", value.getName(), statusAndDelay(value), cell(comments.of(value)));
         }
     }
 

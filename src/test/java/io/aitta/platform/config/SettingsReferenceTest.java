@@ -107,19 +107,19 @@ class SettingsReferenceTest {
         if (!section.comment.isEmpty()) {
             text.append(markdown(section.comment)).append("\n\n");
         }
-        text.append("| setting | default | unit | restart | meaning |\n| --- | --- | --- | --- | --- |\n");
+        text.append("| setting | default | unit | meaning |\n| --- | --- | --- | --- |\n");
         assertThat(section.settings.get(0).comment)
                 .as("the comment in %s", section.name)
                 .isNotEmpty();
         for (var setting : section.settings) {
             boolean isMap = SettingKeys.MAPS.contains(setting.key);
             String key = isMap ? setting.key + ".NAME" : setting.key;
-            text.append("| `%s` | %s | %s | %s | %s |\n"
+            text.append("| `%s` | %s | %s | %s%s |\n"
                     .formatted(
                             key.substring(section.name.length() + 1),
                             isMap ? "none" : "`" + setting.defaultValue + "`",
                             unit(setting),
-                            SettingKeys.isLive(key) ? "**no**" : "yes",
+                            SettingKeys.isLive(key) ? "**No restart.** " : "",
                             setting.comment.isEmpty() ? "See the row above." : markdown(setting.comment)));
         }
         return text.toString();

@@ -11,19 +11,18 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class DocumentedCommandsTest {
-    private static final Pattern ROW = Pattern.compile("^\\| `([A-Z_.]+)");
+    /** The first word of a table's row, or a name in a list. */
+    private static final Pattern NAME = Pattern.compile("^\\| `([A-Z_.]+)|(?:^- [^`]+|\\G`, )`([A-Z_.]+)", Pattern.MULTILINE);
 
     @Test
-    void theTableOfCommandsHasEveryCommandInOrder() throws IOException {
+    void theReferenceHasEveryCommandOnce() throws IOException {
         var text = Files.readString(Path.of("docs/reference/redis-commands.md"));
-        var table = text.substring(text.indexOf("<!-- commands: begin -->"), text.indexOf("<!-- commands: end -->"));
-        var documented = table.lines()
-                .map(ROW::matcher)
-                .filter(row -> row.find())
-                .map(row -> row.group(1).toLowerCase(Locale.ROOT))
+        var block = text.substring(text.indexOf("<!-- commands: begin -->"), text.indexOf("<!-- commands: end -->"));
+        var documented = NAME.matcher(block).results()
+                .map(name -> name.group(name.group(1) != null ? 1 : 2).toLowerCase(Locale.ROOT))
                 .toList();
         assertThat(documented)
-                .isEqualTo(new PortCommands(false)
+                .containsExactlyInAnyOrderElementsOf(new PortCommands(false)
                         .all().stream().map(Command::name).toList());
     }
 }

@@ -12,13 +12,15 @@ import org.junit.jupiter.api.Test;
 
 class DocumentedCommandsTest {
     /** The first word of a table's row, or a name in a list. */
-    private static final Pattern NAME = Pattern.compile("^\\| `([A-Z_.]+)|(?:^- [^`]+|\\G`, )`([A-Z_.]+)", Pattern.MULTILINE);
+    private static final Pattern NAME =
+            Pattern.compile("^\\| `([A-Z_.]+)|(?:^- [^`]+|\\G`, )`([A-Z_.]+)", Pattern.MULTILINE);
 
     @Test
     void theReferenceHasEveryCommandOnce() throws IOException {
         var text = Files.readString(Path.of("docs/reference/redis-commands.md"));
         var block = text.substring(text.indexOf("<!-- commands: begin -->"), text.indexOf("<!-- commands: end -->"));
-        var documented = NAME.matcher(block).results()
+        var documented = NAME.matcher(block)
+                .results()
                 .map(name -> name.group(name.group(1) != null ? 1 : 2).toLowerCase(Locale.ROOT))
                 .toList();
         assertThat(documented)

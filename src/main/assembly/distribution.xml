@@ -74,7 +74,24 @@
     <fileSet>
       <directory>.</directory>
       <outputDirectory>/</outputDirectory>
-      <includes><include>README.md</include><include>ARCHITECTURE.md</include><include>CHANGELOG.md</include><include>SECURITY.md</include><include>LICENSE*</include></includes>
+      <includes>
+        <include>README.md</include>
+        <include>ARCHITECTURE.md</include>
+        <include>CHANGELOG.md</include>
+        <include>SECURITY.md</include>
+        <include>LICENSE*</include>
+        <!-- What the documentation links to, so that it needs no hosted repository. DistributionIT follows every link. -->
+        <include>CONTRIBUTING.md</include>
+        <include>RELEASING.md</include>
+        <include>client/README.md</include>
+        <include>client/*/README.md</include>
+        <include>client/pom.xml</include>
+        <include>examples/**</include>
+        <include>src/main/**</include>
+        <include>src/license/NOTICE.ftl</include>
+        <include>src/test/resources/conformance/visits.go</include>
+      </includes>
+      <excludes><exclude>examples/*/node_modules/**</exclude><exclude>examples/*/target/**</exclude></excludes>
     </fileSet>
   </fileSets>
 </assembly>

@@ -4,12 +4,14 @@ import static io.aitta.multijvm.EmptyProject.AITTA_POM;
 import static io.aitta.multijvm.EmptyProject.found;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.MarkdownLinks;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -127,6 +129,16 @@ class DistributionIT {
             var result = buf.result();
             assertThat(result.status()).as(result.out() + result.err()).isZero();
         }
+    }
+
+    @Test
+    void everyLinkInTheDocumentationResolves() throws IOException {
+        var pages = new ArrayList<>(MarkdownLinks.pagesUnder(home));
+        pages.removeIf(page -> page.startsWith(home.resolve("licenses")));
+        assertThat(pages).contains(home.resolve("README.md"), home.resolve("docs/README.md"));
+        assertThat(new MarkdownLinks().broken(pages))
+                .as("links to files that src/main/assembly/distribution.xml does not include")
+                .isEmpty();
     }
 
     @Test

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(900)
 class TutorialIT {
     private static final Path PAGE = Path.of("docs/start/tutorial.md");
-    private static final Path EXAMPLE = Path.of("examples/bullmq");
+    private static final Path EXAMPLE = Path.of("examples/shop/Shop.java");
     private static final Pattern STEP = Pattern.compile("(?s)```sh\n(.*?)```\\s*(?:```text\n(.*?)```)?");
     private static final Pattern PORT = Pattern.compile("\\b74([0-3][0-5])\\b");
     private static final String END_OF_STEP = "end-of-step";
@@ -88,18 +88,16 @@ class TutorialIT {
         }
     }
 
-    /** Puts the launcher and the example where they are in a clone. */
+    /** Puts the launcher, the jars and the example where they are in a clone. */
     private void install() throws IOException {
-        for (String program : List.of("bash", "node", "npm", "pgrep")) {
+        for (String program : List.of("bash", "pgrep", "redis-cli")) {
             Prerequisites.require(Programs.find(program).isPresent(), program);
         }
         Path home = Installation.in(dir.resolve("installation")).home();
         Files.createSymbolicLink(dir.resolve("aitta"), home.resolve("bin/aitta"));
-        Path example = Files.createDirectories(dir.resolve(EXAMPLE));
-        for (String name : List.of("package.json", "package-lock.json", ".npmrc")) {
-            Files.copy(EXAMPLE.resolve(name), example.resolve(name));
-        }
-        Files.writeString(example.resolve("mail.js"), relocated(EXAMPLE.resolve("mail.js")));
+        Files.createSymbolicLink(dir.resolve("target"), home);
+        Files.createDirectories(dir.resolve(EXAMPLE).getParent());
+        Files.writeString(dir.resolve(EXAMPLE), relocated(EXAMPLE));
     }
 
     private String relocated(Path file) throws IOException {
@@ -111,8 +109,14 @@ class TutorialIT {
     /** The script is a file, because the tutorial's pgrep would find a shell that had the script as an argument. */
     private Program shell(String script) throws IOException {
         Path file = Files.writeString(Files.createTempFile(dir, "terminal", ".sh"), "cd \"${0%/*}\"\n" + script);
-        var environment =
-                Map.of("JAVA_HOME", System.getProperty("java.home"), "AITTA_ENDPOINTS", "127.0.0.1:" + basePort);
+        String javaHome = System.getProperty("java.home");
+        var environment = Map.of(
+                "JAVA_HOME",
+                javaHome,
+                "PATH",
+                javaHome + "/bin:" + System.getenv("PATH"),
+                "AITTA_ENDPOINTS",
+                "127.0.0.1:" + basePort);
         return Program.of(dir, List.of("bash", "-e", file.toString()), environment);
     }
 }

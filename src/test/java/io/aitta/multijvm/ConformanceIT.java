@@ -67,6 +67,8 @@ class ConformanceIT {
 
     private final Map<String, Program> services = new LinkedHashMap<>();
 
+    private Program tour;
+
     /** How often each service was told of a visit to each of its pages. */
     private int visits;
 
@@ -78,6 +80,9 @@ class ConformanceIT {
     @AfterEach
     void stopServices() throws IOException {
         services.values().forEach(Program::close);
+        if (tour != null) {
+            tour.close();
+        }
         var logs = Files.createDirectories(Path.of("target", "multijvm", "conformance"));
         for (var service : services.entrySet()) {
             Program program = service.getValue();
@@ -92,6 +97,8 @@ class ConformanceIT {
         startServices(cluster.endpoints());
         // A service campaigns after its watch is established.
         awaitEach("leads", output -> REPORT.matcher(output).find());
+
+        startTour(cluster.endpoints());
 
         // Each node fails once, so each watch breaks at least once.
         visitUntilAllHaveCaughtUp("all nodes run");
@@ -119,6 +126,7 @@ class ConformanceIT {
         String total = "total " + visits * keys().size() + " ";
         awaitEach("reports the " + total, output -> output.contains(total));
         assertOneLeaderAtATime();
+        assertTourCountsOn();
     }
 
     @Test
@@ -213,6 +221,34 @@ class ConformanceIT {
             command.addAll(List.of(endpoints, name));
             // Debian's grpc-go is older than 1.42, since which retries are on by default.
             services.put(name, Program.of(dir, command, Map.of("GRPC_GO_RETRY", "on")));
+        });
+    }
+
+    /** Starts the README's program. Here it runs until it is stopped, and its table is the one that the services use. */
+    private void startTour(String endpoints) throws IOException {
+        String program = snippet(Path.of("README.md"), "python")
+                .replaceAll("127\\.0\\.0\\.1:[^\"]+", endpoints)
+                .replace("\"shop\"", "\"default\"")
+                .replaceAll("range\\(\\d+\\)", "range(10**6)");
+        tour = Program.of(dir, List.of(packages.python(), write("tour.py", program)), Map.of());
+        awaitTourBeyond(0);
+    }
+
+    private void assertTourCountsOn() {
+        awaitTourBeyond(tour.output().lines().count());
+        // The last line may be incomplete.
+        String output = tour.output();
+        var counts = output.substring(0, output.lastIndexOf('\n')).lines().toList();
+        assertThat(counts)
+                .containsExactlyElementsOf(IntStream.rangeClosed(1, counts.size())
+                        .mapToObj(Integer::toString)
+                        .toList());
+    }
+
+    private void awaitTourBeyond(long lines) {
+        Await.until("the README's program prints another change", LIMIT, () -> {
+            assertNoError("the README's program", tour);
+            return tour.output().lines().count() > lines;
         });
     }
 

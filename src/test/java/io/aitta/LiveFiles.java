@@ -11,6 +11,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /** Looks at directories in use, where files come and go. */
 public final class LiveFiles {
@@ -18,7 +19,15 @@ public final class LiveFiles {
 
     /** The bytes of all files in a directory and below it. */
     public static long bytesIn(Path directory) {
-        return sizes(directory).values().stream().mapToLong(Long::longValue).sum();
+        return bytesIn(directory, file -> true);
+    }
+
+    /** The bytes of some of these files. The filter gets each path relative to the directory. */
+    public static long bytesIn(Path directory, Predicate<Path> filter) {
+        return sizes(directory).entrySet().stream()
+                .filter(file -> filter.test(directory.relativize(file.getKey())))
+                .mapToLong(Map.Entry::getValue)
+                .sum();
     }
 
     /** The number of files in a directory and below it. */

@@ -42,6 +42,12 @@ final class Growth {
         return floors;
     }
 
+    /** Stricter than not growing: the floor of the last quarter of the samples is within the tolerance of the one before. */
+    boolean endsOnPlateau() {
+        var floors = floors();
+        return !floors.isEmpty() && floors.get(2) - floors.get(1) <= tolerance;
+    }
+
     boolean keepsGrowing() {
         var floors = floors();
         return !floors.isEmpty()

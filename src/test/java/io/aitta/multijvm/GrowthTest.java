@@ -33,6 +33,15 @@ class GrowthTest {
     }
 
     @Test
+    void aPlateauMustBeginByTheMiddleOfTheRun() {
+        assertThat(of(40, round -> 10L * Math.min(round, 20) + sawtooth(round)).endsOnPlateau())
+                .isTrue();
+        assertThat(of(40, round -> 10L * Math.min(round, 25)).endsOnPlateau()).isFalse();
+        assertThat(of(40, round -> 10L * Math.max(round, 25)).endsOnPlateau()).isFalse();
+        assertThat(of(Growth.MIN_SAMPLES - 1, round -> 0).endsOnPlateau()).isFalse();
+    }
+
+    @Test
     void aSlowLeakNeedsALongerRun() {
         assertThat(of(40, round -> round / 4).keepsGrowing()).isFalse();
         assertThat(of(400, round -> round / 4).keepsGrowing()).isTrue();

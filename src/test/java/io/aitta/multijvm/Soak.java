@@ -21,16 +21,18 @@ import picocli.CommandLine.Spec;
         usageHelpWidth = 100,
         description = {
             "Runs four nodes with production JVM settings and the Helm chart's memory, under a mixed load and random "
-                    + "faults. The load has transactions across partitions, a search index and an encrypted continuous backup. "
-                    + "Beside the nodes, it runs the simulators with fresh seeds.",
-            "Each round creates a table, checks the history of its clients and the backup, restores and merges the table, "
-                    + "drops it, and samples the nodes. The run fails if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
-                    + "restarted, so that its leaks add up. A run of fewer than " + Growth.MIN_SAMPLES
-                    + " rounds cannot judge growth, and fails.%n"
+                    + "faults. The load has transactions across partitions, writes that are retried with request ids, a "
+                    + "contended lock, a search index and an encrypted continuous backup. Beside the nodes, it runs the "
+                    + "simulators with fresh seeds.",
+            "Each round creates a table, changes a node's weight for the balancer, checks the history of the clients and "
+                    + "the backup, restores and merges the table, drops it, and samples the nodes. The run fails if a check "
+                    + "fails, if heap, threads, descriptors or files keep growing, or if disk use has no plateau in the "
+                    + "second half of the run. Node n1 is never restarted, so that its leaks add up. Disk use needs 20 "
+                    + "minutes to level off, and a run of fewer than " + Growth.MIN_SAMPLES + " rounds always fails.%n"
         },
         footer = {
-            "%nA lighter run, which takes a little more than one core:",
-            "  tools/soak --time 45m --rate 40 --round 90s --faults 1 --simulators 5",
+            "%nA lighter run, for a machine with two cores:",
+            "  tools/soak --time 45m --rate 100 --faults 1 --simulators 5",
             "%nEnvironment:",
             "  TMPDIR   where the run's directory is created. The logs and samples.csv stay there, and",
             "           after a failure also the nodes' data",
@@ -62,7 +64,9 @@ public final class Soak implements Callable<Integer> {
             names = "--faults",
             paramLabel = "N",
             defaultValue = "2",
-            description = "The kills, stops, pauses and network partitions in each round (default: ${DEFAULT-VALUE}).")
+            description =
+                    "The kills, stops, pauses and network partitions in each round. In every fourth round, one of them "
+                            + "is the maintenance of a node, which must start no repair (default: ${DEFAULT-VALUE}).")
     private int faults;
 
     @Option(

@@ -8,8 +8,15 @@ import io.aitta.Await;
 import io.aitta.Cores;
 import io.aitta.LauncherOptions;
 import io.aitta.client.AittaClient;
+import io.aitta.client.transport.GrpcProxy;
+import io.aitta.proto.v1.BeginMaintenanceRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.EndMaintenanceRequest;
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.proto.v1.ResetSettingRequest;
+import io.aitta.proto.v1.SetNodeWeightRequest;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.storage.rocksdb.StoreSizing;
 import io.aitta.tools.cli.Shell;
 import io.grpc.StatusRuntimeException;
@@ -30,6 +37,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * The real nodes of a {@link Soak}, and its rounds. In a round, a {@link Load} uses a new table while replicas move and
  * {@link RandomFaults} strike. Its history is then checked and dropped with the table, so the checkers' memory does not depend on
  * the length of the run. The {@link SoakApplication}s use one table for the whole run, so that leaks of a partition add up.
+ * So do a {@link RetryingWriter} and the {@link LockContenders}.
  * A {@link BackupProcess} follows all tables, and is checked after each round. Each round's table is also restored over
  * that of the previous round, and merged.
  */
@@ -48,6 +56,12 @@ final class SoakCluster implements AutoCloseable {
     private static final int PARTITIONS = 4;
     private static final int REDIS_CLIENTS = 2;
 
+    /** In the first of this many rounds, the first fault is the maintenance of a node. */
+    private static final int ROUNDS_PER_MAINTENANCE = 4;
+
+    /** The value of {@code repair-after} during maintenance. The node stays away for three times as long. */
+    private static final Duration REPAIR_AFTER = Duration.ofSeconds(5);
+
     /** The limit of waits. It is long, because a busy machine is not a finding. */
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
@@ -60,6 +74,12 @@ final class SoakCluster implements AutoCloseable {
     private final SoakSamples samples;
     private final AittaClient admin;
     private final List<SoakApplication> applications = new ArrayList<>();
+    private final RetryingWriter writer;
+    private final LockContenders lock = new LockContenders(LASTING_TABLE);
+    /** Null until the nodes have started. */
+    private MoveCounts moves;
+
+    private int maintenances;
     private int undecidedHistories;
 
     SoakCluster(Path directory, Options options, SoakLog log) throws IOException {
@@ -73,6 +93,7 @@ final class SoakCluster implements AutoCloseable {
                 directory.resolve("logs"));
         cluster.allowDelay(TIMEOUT);
         survivor = cluster.node(1);
+        writer = new RetryingWriter(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong()));
         samples = new SoakSamples(cluster, survivor, directory.resolve("samples.csv"));
         admin = AittaClient.builder()
                 .endpoints(List.of(survivor.endpoint()))
@@ -101,16 +122,20 @@ final class SoakCluster implements AutoCloseable {
                 .with(
                         "aitta.store.block-cache=" + store.blockCacheBytes(),
                         "aitta.store.write-buffer=" + store.writeBufferBytes(),
+                        // By default, the balancer would always be waiting for measurements from a restarted node.
+                        "aitta.orchestrator.load-window=20s",
                         // With the defaults, the journal would grow for longer than any run.
                         "aitta.replication.retention-size=16 MiB",
+                        "aitta.replication.keep-age=5m",
                         "aitta.journal.segment-size=2 MiB",
-                        "aitta.journal.compact-above=8 MiB");
+                        "aitta.journal.compact-above=1 MiB");
     }
 
     /** Returns when the nodes are ready. */
     void start() {
         cluster.start();
         settle();
+        moves = new MoveCounts(admin.admin());
         log.say("%d nodes are ready", NODES);
     }
 
@@ -139,6 +164,11 @@ final class SoakCluster implements AutoCloseable {
             samples.judge(log);
         }
         log.check("the applications", () -> SoakApplication.verify(applications, log));
+        log.check("the request ids", () -> writer.verify(log));
+        log.say("%s; %d maintenances have started no repair; in all, %s", lock, maintenances, moves);
+        if (moves.count(MoveCause.MOVE_CAUSE_BALANCE) == 0) {
+            log.fail("the balancer has never moved a replica, although a node's weight has changed");
+        }
         log.check("the comparison of replicas", this::compareReplicas);
         log.say("%d histories were too entangled to judge", undecidedHistories);
         log.say("the largest classes in the heap of %s:%n%s", survivor, survivor.heapHistogram(10));
@@ -160,13 +190,14 @@ final class SoakCluster implements AutoCloseable {
         String table = "round-" + round;
         createTable(table);
         boolean hasPassed = log.check("round " + round, () -> {
-            verifyBackup(backup, table, loadWithFaults(table));
+            verifyBackup(backup, table, loadWithFaults(round, table));
             backup.allowGapDuring(() -> merge(table));
         });
         if (!hasPassed) {
             recover();
         }
         cluster.closeClients();
+        retry("the moves are counted", moves::update);
         dropTable(table);
         var sample = new AtomicReference<String>();
         // jcmd gives up if a busy node does not respond within ten seconds.
@@ -174,6 +205,7 @@ final class SoakCluster implements AutoCloseable {
         double cores = (double) cpuTime().minus(cpuBefore).toMillis()
                 / log.elapsed().minus(begin).toMillis();
         log.say("round %d: %s; %.2f cores", round, sample.get(), cores);
+        log.say("so far: %d topology epochs; %s; %s", cluster.topology().getEpoch(), moves, lock);
     }
 
     private void createTable(String name) {
@@ -216,10 +248,28 @@ final class SoakCluster implements AutoCloseable {
     }
 
     /** Returns a random time at which the load was running. */
-    private Instant loadWithFaults(String table) {
+    private Instant loadWithFaults(int round, String table) {
+        long acquisitions = lock.acquisitions();
+        // The contender behind this proxy reaches only one node, and so is cut off or paused together with that node.
+        try (var proxy = new GrpcProxy(survivor.endpoint());
+                var confined = proxy.connect()) {
+            var others = new ArrayList<Load.Client>(applications);
+            others.add(writer);
+            others.add(lock.contender(confined, new Random(random.nextLong())));
+            for (int i = 0; i < 2; i++) {
+                others.add(lock.contender(cluster.client(AittaClient.DEFAULT_DEADLINE), new Random(random.nextLong())));
+            }
+            var sometime = loadWithFaults(round, table, others);
+            assertThat(lock.acquisitions()).as("acquisitions of the lock").isGreaterThan(acquisitions);
+            return sometime;
+        }
+    }
+
+    private Instant loadWithFaults(int round, String table, List<Load.Client> others) {
         var faults = new RandomFaults(cluster, random, fault -> log.say("%s", fault));
-        try (var load = Load.paced(cluster, table, random, REDIS_CLIENTS, applications, options.rate(), TIMEOUT)
+        try (var load = Load.paced(cluster, table, random, REDIS_CLIENTS, others, options.rate(), TIMEOUT)
                 .withTransactions(random)) {
+            changeWeight(round);
             var sometime = Instant.ofEpochMilli(
                     System.currentTimeMillis() + random.nextLong(options.round().toMillis()));
             // An admin command for about every 500 operations.
@@ -229,7 +279,11 @@ final class SoakCluster implements AutoCloseable {
                 var interval = options.round().dividedBy(options.faultsPerRound() + 1);
                 for (int fault = 1; fault <= options.faultsPerRound(); fault++) {
                     passUntil(begin.plus(interval.multipliedBy(fault)));
-                    faults.injectSparing(survivor);
+                    if (fault == 1 && round % ROUNDS_PER_MAINTENANCE == 1) {
+                        maintain(cluster.allBut(survivor).get(random.nextInt(NODES - 1)));
+                    } else {
+                        faults.injectSparing(survivor);
+                    }
                     load.awaitProgress(1);
                 }
                 passUntil(begin.plus(options.round()));
@@ -240,6 +294,48 @@ final class SoakCluster implements AutoCloseable {
             undecidedHistories += load.verifyIfDecidable() ? 0 : 1;
             log.say("%s: %s", table, load.summary());
             return sometime;
+        }
+    }
+
+    /** Gives the balancer something to do. The soak's tables are too small and too quiet to be moved for their bytes. */
+    private void changeWeight(int round) {
+        var request = SetNodeWeightRequest.newBuilder()
+                .setNode(cluster.node(NODES).id)
+                .setWeight(1 + round % 2)
+                .build();
+        retry("a node's weight is changed", () -> admin.admin().setNodeWeight(request));
+    }
+
+    /** Stops a node in maintenance for longer than {@code repair-after}, and checks that none of its replicas is repaired. */
+    private void maintain(ClusterNode node) {
+        var begin = BeginMaintenanceRequest.newBuilder()
+                .addNodes(node.id)
+                .setDurationMillis(Duration.ofHours(1).toMillis())
+                .build();
+        var end = EndMaintenanceRequest.newBuilder().addNodes(node.id).build();
+        String setting = "orchestrator.repair-after";
+        var shorten = SetSettingRequest.newBuilder()
+                .setKey(setting)
+                .setValue(REPAIR_AFTER.toSeconds() + "s")
+                .build();
+        var reset = ResetSettingRequest.newBuilder().setKey(setting).build();
+        try {
+            retry("the maintenance of " + node + " begins", () -> admin.admin().beginMaintenance(begin));
+            log.say("stops %s for maintenance", node);
+            var meanwhile = new MoveCounts(admin.admin());
+            retry("repair-after is shortened", () -> admin.admin().setSetting(shorten));
+            cluster.stop(node);
+            Await.pass(REPAIR_AFTER.multipliedBy(3));
+            cluster.restart(node);
+            retry("the moves are listed", meanwhile::update);
+            assertThat(meanwhile.moves())
+                    .as("repairs of the replicas of %s during its maintenance", node)
+                    .noneMatch(move -> move.getCause() == MoveCause.MOVE_CAUSE_REPAIR
+                            && move.getFrom().equals(node.id));
+            maintenances++;
+        } finally {
+            retry("repair-after is reset", () -> admin.admin().resetSetting(reset));
+            retry("the maintenance of " + node + " ends", () -> admin.admin().endMaintenance(end));
         }
     }
 

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -22,13 +23,45 @@ import java.util.stream.Collectors;
 /**
  * Samples the resources of a cluster after each round of a {@link Soak}, and judges their {@link Growth}. Heap, threads and
  * descriptors are those of the one node that is never restarted. Files survive restarts, so those of all nodes count.
+ * Disk use must end on a plateau, for each {@link FileKind} separately, so that the noise of one cannot hide the growth of another.
  */
 final class SoakSamples {
     /** These fill up to their limits, which may take hours. The other shares must not grow at all. */
     private static final List<HeapShare> CACHES =
             List.of(HeapShare.ROW_CACHE, HeapShare.LOG_CACHE, HeapShare.SESSIONS, HeapShare.REMOVALS);
 
-    private record Resource(String name, Growth growth, LongSupplier sample) {}
+    /** The files of a node, by what limits them under the settings of the {@link SoakCluster}. */
+    private enum FileKind {
+        /** At most twice {@code retention-size}. The tolerance is two segments. */
+        BINLOGS(4 << 10),
+        /**
+         * The H2 file, with the topologies of the last {@code keep-age}, and above {@code compact-above} about as much garbage.
+         * With the default age, it would take hours to fill its budget of 16 MiB.
+         */
+        META_BINLOG(1 << 10),
+        /**
+         * The applications' bounded data, the last 1,000 topologies, and the outcomes of the last 10 to 20 minutes' request ids.
+         * RocksDB's manifest and log reach their limits only after days, and add far less than the tolerance.
+         */
+        STORE(3 << 9),
+        /** Files that are replaced as a whole, such as the node's identity and topology. */
+        OTHER(64);
+
+        final int toleranceKibPerNode;
+
+        FileKind(int toleranceKibPerNode) {
+            this.toleranceKibPerNode = toleranceKibPerNode;
+        }
+
+        static FileKind of(Path inDataDir) {
+            if (inDataDir.startsWith("journal")) {
+                return inDataDir.endsWith("journal.mv.db") ? META_BINLOG : BINLOGS;
+            }
+            return inDataDir.startsWith("store") ? STORE : OTHER;
+        }
+    }
+
+    private record Resource(String name, Growth growth, LongSupplier sample, boolean needsPlateau) {}
 
     private final ClusterNode survivor;
     private final Path file;
@@ -47,10 +80,23 @@ final class SoakSamples {
                 "disk_mib",
                 48L * cluster.nodes().size(),
                 () -> cluster.nodes().stream().mapToLong(ClusterNode::diskBytes).sum() >> 20);
+        for (var kind : FileKind.values()) {
+            resources.add(new Resource(
+                    kind.name().toLowerCase(Locale.ROOT) + "_kib",
+                    new Growth((long) kind.toleranceKibPerNode * cluster.nodes().size()),
+                    () -> bytesOf(kind, cluster) >> 10,
+                    true));
+        }
+    }
+
+    private static long bytesOf(FileKind kind, Cluster cluster) {
+        return cluster.nodes().stream()
+                .mapToLong(node -> LiveFiles.bytesIn(node.dataDir(), file -> FileKind.of(file) == kind))
+                .sum();
     }
 
     private void add(String name, long tolerance, LongSupplier sample) {
-        resources.add(new Resource(name, new Growth(tolerance), sample));
+        resources.add(new Resource(name, new Growth(tolerance), sample, false));
     }
 
     private long countProcessEntries(String directory) {
@@ -112,6 +158,12 @@ final class SoakSamples {
                         + " rounds, so the run must be longer");
             } else if (resource.growth().keepsGrowing()) {
                 log.fail(resource.name() + " keeps growing: its floors are " + floors);
+            } else if (resource.needsPlateau() && !resource.growth().endsOnPlateau()) {
+                log.fail(resource.name()
+                        + " has no plateau in the second half of the run, which must be at least 40 minutes"
+                        + " long: its floors are " + floors);
+            } else if (resource.needsPlateau()) {
+                log.say("%s ends on a plateau: its floors are %s", resource.name(), floors);
             } else {
                 log.say("%s does not keep growing: its floors are %s", resource.name(), floors);
             }

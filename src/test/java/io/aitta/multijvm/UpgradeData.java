@@ -112,6 +112,28 @@ final class UpgradeData {
         }
     }
 
+    /** Writes a key and empties the table. Throws if the user may not. */
+    static void flush(ClusterNode node, String table, String token) {
+        try (var redis = new EveryType(node.redisAddress())) {
+            logIn(redis, table, token);
+            redis.run("SET flushed 1");
+            redis.run("FLUSHDB");
+            assertThat(redis.run("EXISTS flushed"))
+                    .as("a key after FLUSHDB, through %s", node)
+                    .isEqualTo(0L);
+        }
+    }
+
+    /** Verifies through a node that a user may write the keys with a prefix, and no others. */
+    static void verifyPrefix(ClusterNode node, String table, String prefix, String token) {
+        try (var redis = new EveryType(node.redisAddress())) {
+            logIn(redis, table, token);
+            redis.run("SET " + prefix + "key " + node.id);
+            assertThat(redis.run("GET " + prefix + "key")).isEqualTo(node.id);
+            assertThatThrownBy(() -> redis.run("SET other-key 1")).hasMessageContaining("NOPERM");
+        }
+    }
+
     private static void logIn(EveryType redis, String table, String token) {
         redis.run("AUTH default@" + table + " " + token);
     }

@@ -1,12 +1,16 @@
 package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
+import io.aitta.client.Lease;
 import io.aitta.common.Release;
 import io.aitta.multijvm.UpgradeData.Tenant;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.security.Tokens;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.tools.cli.Aitta;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.cli.text.TextTable;
@@ -19,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.tools.ToolProvider;
 
@@ -29,8 +34,25 @@ import javax.tools.ToolProvider;
  * <p>A failed request fails its step, but the trial continues. After any other failure, the later steps are skipped.
  */
 public final class UpgradeTrial {
-    private static final int NODES = 3;
+    /** One more than a partition has replicas, or the balancer could move nothing. */
+    private static final int NODES = 4;
+
     private static final String LOAD_TABLE = "load";
+
+    /** Has no lasting data, so that it can be flushed. */
+    private static final String SCRATCH_TABLE = "scratch";
+
+    /** Large enough for the balancer to weigh its bytes. The trial places none of its partitions by hand. */
+    private static final String LARGE_TABLE = "large";
+
+    private static final int LARGE_TABLE_MIB = 128;
+
+    /** Shorter than the default, so that the trial need not wait for minutes. */
+    private static final String LOAD_WINDOW = "aitta.orchestrator.load-window=15s";
+
+    /** Longer than the load window, plus the minute for which an imbalance must last before the balancer acts. */
+    private static final Duration BALANCER_TIME = Duration.ofSeconds(90);
+
     private static final int PRINTED_FAILURES = 5;
 
     /** The limit of waits. It is long, because a busy machine is not a finding. */
@@ -64,6 +86,12 @@ public final class UpgradeTrial {
     private int clusterVersion;
     /** Null until the first step has started the clients. */
     private Load load;
+
+    // These are null until the first step has set them.
+    private OldClient oldClient;
+    private String oldClientToken;
+    private String oldWriterToken;
+    private MoveCounts moves;
 
     private boolean isAborted;
 
@@ -118,11 +146,17 @@ public final class UpgradeTrial {
             step("downgrade to " + previous.name(), () -> rollTo(previous, "downgraded"));
             step("upgrade again", () -> rollTo(current, "upgraded-again"));
             step("finalize", this::finalizeUpgrade);
-            step("split the table default", this::splitDefaultTable);
+            step("watch the balancer", this::watchBalancer);
+            step("split tables", this::splitTables);
+            step("pass the lock on", this::passLockOn);
             step("restore into the upgraded cluster", this::restoreUnderOtherNames);
             step("check the history", () -> load.verify());
             if (load != null) {
                 load.close();
+            }
+        } finally {
+            if (oldClient != null) {
+                oldClient.close();
             }
         }
         try (var restored = newCluster("restored")) {
@@ -191,13 +225,37 @@ public final class UpgradeTrial {
         aitta(previous, "table", "create", "sharded", "--partitions", "3", "--replicas", "3");
         aitta(previous, "table", "create", "ordered", "--single-partition", "--ordered-index", "--replicas", "3");
         List.of("default", "sharded", "ordered").forEach(table -> addTenant(previous, table));
+        aitta(previous, "table", "create", SCRATCH_TABLE, "--single-partition", "--replicas", "3");
+        oldWriterToken = createUser(previous, "old-writer", "read-write:" + SCRATCH_TABLE);
+        aitta(previous, "table", "create", OldClient.TABLE, "--partitions", "2", "--replicas", "3");
+        oldClientToken = createUser(previous, "old-client", "read-write:" + OldClient.TABLE);
+        startOldClient();
+        assertThat(oldClient.visibleTables()).contains(LOAD_TABLE);
 
         load = Load.paced(cluster, LOAD_TABLE, new Random(), NODES, List.of(), rate, TIMEOUT);
         load.routeRedisClientsTo(cluster.nodes());
         load.awaitProgress();
         aitta(previous, "backup", "create", backup);
         tenantsInBackup = List.copyOf(tenants);
+        fillLargeTable();
         verifyCluster(tenants);
+        moves = new MoveCounts(cluster.client(TIMEOUT).admin());
+    }
+
+    private void fillLargeTable() {
+        aitta(previous, "table", "create", LARGE_TABLE, "--partitions", "8", "--replicas", "3");
+        awaitHealthy();
+        var table = cluster.client(TIMEOUT).table(LARGE_TABLE);
+        var value = new byte[256 << 10];
+        for (int i = 0; i < 4 * LARGE_TABLE_MIB; i++) {
+            ThreadLocalRandom.current().nextBytes(value);
+            table.set("key-" + i, value).await();
+        }
+    }
+
+    private void startOldClient() {
+        oldClient = new OldClient(previous.classPath().orElseThrow(), cluster, oldClientToken, directory, TIMEOUT);
+        oldClient.awaitProgress();
     }
 
     /** Restarts one node after the other with a build. That build then writes a new table, for later steps to read. */
@@ -207,24 +265,46 @@ public final class UpgradeTrial {
             cluster.stop(node);
             load.awaitProgress();
             node.runPreviousRelease(build.classPath());
-            cluster.restart(node);
+            cluster.begin(node, cluster.nodes(), build == current ? new String[] {LOAD_WINDOW} : new String[0]);
             awaitHealthy();
             awaitRelease(node, build);
             load.routeRedisClientsTo(cluster.nodes());
             transferPrimary(LOAD_TABLE, 0, node);
             verifyReplicasOn(node);
             load.awaitProgress();
+            oldClient.awaitProgress();
+            moves.update();
             log.say("%s runs %s", node, build.name());
+        }
+        UpgradeData.flush(cluster.node(1), SCRATCH_TABLE, oldWriterToken);
+        if (build == current) {
+            assertThat(tryLock(Duration.ofSeconds(1)))
+                    .as("a lock that the old client holds")
+                    .isEmpty();
         }
         createTenant(build, newTable);
         verifyCluster(tenants);
     }
 
-    /** If this build adds no cluster version, the command succeeds without a change. */
     private void finalizeUpgrade() {
+        String prefixGrant = "read-write:" + SCRATCH_TABLE + "/own:";
+        var tooEarly = shell().run("user", "create", "prefixed", prefixGrant);
+        assertThat(tooEarly.status())
+                .as("the exit code for a key prefix before the finalization")
+                .isNotZero();
+        assertThat(tooEarly.err()).contains("not finalized");
+
         log.say("%s", aitta(current, "upgrade", "finalize", "--yes").strip());
         clusterVersion = Release.CURRENT.maxVersion();
         cluster.nodes().forEach(node -> awaitRelease(node, current));
+        String prefixed = createUser(current, "prefixed", prefixGrant);
+        String newWriter = createUser(current, "new-writer", "read-write:" + SCRATCH_TABLE);
+        for (var node : cluster.nodes()) {
+            UpgradeData.verifyPrefix(node, SCRATCH_TABLE, "own:", prefixed);
+            assertThatThrownBy(() -> UpgradeData.flush(node, SCRATCH_TABLE, newWriter))
+                    .hasMessageContaining("NOPERM");
+            UpgradeData.flush(node, SCRATCH_TABLE, oldWriterToken);
+        }
         createTenant(current, "finalized");
         for (var node : cluster.nodes()) {
             transferPrimary(LOAD_TABLE, 0, node);
@@ -234,12 +314,72 @@ public final class UpgradeTrial {
         verifyCluster(tenants);
     }
 
-    /** The previous release has written this table. From now on, reading all its keys takes the coordinator. */
-    private void splitDefaultTable() {
-        aitta(current, "table", "split", "default", "--partitions", "4", "--wait", "--yes");
+    /** The previous release has balanced the cluster, so at most a tenth of the replicas and of the primaries may move. */
+    private void watchBalancer() {
+        Await.pass(BALANCER_TIME);
+        moves.update();
+        // A dry run also has the moves for which the balancer would wait longer than this trial.
+        var plan = cluster.client(TIMEOUT)
+                .admin()
+                .rebalance(RebalanceRequest.newBuilder().setDryRun(true).build());
+        var partitions = cluster.topology().getPartitionsList();
+        int replicas = partitions.stream().mapToInt(Partition::getReplicasCount).sum();
+        log.say(
+                "since the first upgrade, of %d replicas in %d partitions: %s; a rebalance would add %d moves; %s",
+                replicas, partitions.size(), moves, plan.getMovesCount(), plan.getBalance());
+        assertThat(plan.getBalance())
+                .as("the balancer's state")
+                .isNotEmpty()
+                .doesNotContain("waiting for measurements");
+        assertThat(moves.moves().size() + plan.getMovesCount())
+                .as("moves of replicas")
+                .isLessThanOrEqualTo(replicas / 10);
+        assertThat(moves.transfers()).as("primary transfers").isLessThanOrEqualTo(partitions.size() / 10);
+    }
+
+    /**
+     * The previous release has written these tables. From now on, reading all keys of {@code default} takes the coordinator.
+     * The old client must learn of its table's new partitions from a topology that is filtered for its token.
+     */
+    private void splitTables() {
+        for (String table : List.of("default", OldClient.TABLE)) {
+            aitta(current, "table", "split", table, "--partitions", "4", "--wait", "--yes");
+        }
         awaitHealthy();
         load.awaitProgress();
+        oldClient.awaitProgress();
         verifyCluster(tenants);
+    }
+
+    /** The lock goes from the old client to a client of this build, and then to an old client that has just started. */
+    private void passLockOn() {
+        assertThat(tryLock(Duration.ofSeconds(1)))
+                .as("a lock that the old client holds")
+                .isEmpty();
+        oldClient.stop();
+        log.say("the client of %s has held its lock for %d passes", previous.name(), oldClient.passes());
+        long token;
+        try (var lease = tryLock(TIMEOUT).orElseThrow()) {
+            token = lease.token();
+        }
+        assertThat(token).as("the new client's fencing token").isGreaterThan(oldClient.fencingToken());
+        startOldClient();
+        assertThat(oldClient.fencingToken())
+                .as("the old client's next fencing token")
+                .isGreaterThan(token);
+        assertThat(oldClient.visibleTables()).isEqualTo("[" + OldClient.TABLE + "]");
+        oldClient.stop();
+    }
+
+    private Optional<Lease> tryLock(Duration wait) {
+        try {
+            return cluster.client(TIMEOUT)
+                    .table(OldClient.TABLE)
+                    .mutex(OldClient.LOCK)
+                    .tryAcquire(wait);
+        } catch (InterruptedException e) {
+            throw new AssertionError(e);
+        }
     }
 
     private void restoreUnderOtherNames() {
@@ -260,6 +400,7 @@ public final class UpgradeTrial {
         aitta(current, "restore", backup, "--with-users");
         awaitHealthy();
         verifyCluster(tenantsInBackup);
+        UpgradeData.flush(cluster.node(1), SCRATCH_TABLE, oldWriterToken);
     }
 
     // ---- the data -----------------------------------------------------------------------------------------------
@@ -271,12 +412,18 @@ public final class UpgradeTrial {
 
     /** Creates the user of an existing table, who then fills the table. */
     private void addTenant(Build build, String table) {
-        String output = aitta(build, "user", "create", UpgradeData.userOf(table), "read-write:" + table);
-        awaitHealthy();
-        tenants.add(data.fill(cluster.node(1), table, output.strip()));
+        String token = createUser(build, UpgradeData.userOf(table), "read-write:" + table);
+        tenants.add(data.fill(cluster.node(1), table, token));
     }
 
-    /** Makes a node the primary of the tenants' partitions, so that the reads come from that node's own store. */
+    /** Returns the user's token, which all nodes then know. */
+    private String createUser(Build build, String name, String grant) {
+        String token = aitta(build, "user", "create", name, grant).strip();
+        awaitHealthy();
+        return token;
+    }
+
+    /** Makes a node the primary of its replicas of the tenants' tables, so that the reads come from that node's own store. */
     private void verifyReplicasOn(ClusterNode node) {
         for (var tenant : tenants) {
             int partitions = cluster.partitionsOf(tenant.table());
@@ -327,10 +474,19 @@ public final class UpgradeTrial {
                 .anyMatch(entry -> entry.getRelease().equals(build.name())));
     }
 
-    /** Retries, because the orchestrator may be transferring the same primary after a restart. */
+    /**
+     * Does nothing if the node has no replica of the partition. Retries, because the orchestrator may be transferring the
+     * same primary after a restart.
+     */
     private void transferPrimary(String table, int partition, ClusterNode node) {
         var error = new AtomicReference<String>();
         Await.until(() -> node + " is the primary of " + table + "/" + partition + ": " + error, TIMEOUT, () -> {
+            if (cluster.topology().getPartitionsList().stream()
+                    .filter(one -> one.getTable().equals(table) && one.getPartition() == partition)
+                    .flatMap(one -> one.getReplicasList().stream())
+                    .noneMatch(replica -> replica.getNode().equals(node.id))) {
+                return true;
+            }
             var result = shell().run("transfer-primary", table, Integer.toString(partition), node.id);
             error.set(result.err());
             return result.status() == 0;

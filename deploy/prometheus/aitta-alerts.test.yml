@@ -209,3 +209,20 @@ tests:
               summary: Node b:7402 does not respond
               description: Its metrics have been missing for a minute. Partitions keep working while a majority of their replicas is up.
               runbook: docs/operating/troubleshooting.md#node-down
+
+  - name: under-replication counts both kinds, and ignores the view of a node that is cut off
+    interval: 5m
+    input_series:
+      - {series: 'aitta_partitions_under_replicated{instance="a:7402", kind="data"}', values: 0x5 8x5}
+      - {series: 'aitta_partitions_under_replicated{instance="a:7402", kind="internal"}', values: 0x5 2x5}
+      - {series: 'aitta_partitions_under_replicated{instance="b:7402", kind="data"}', values: 20x11}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: AittaUnderReplicated, exp_alerts: []}
+      - eval_time: 50m
+        alertname: AittaUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 10 partitions are under-replicated, counting internal ones
+              description: Start the nodes that are down, or add nodes. aitta migrations shows the repairs, and why some wait.
+              runbook: docs/operating/cluster.md#replica-moves-slowdown-and-stuck

@@ -44,13 +44,14 @@ groups:
           description: "If all replicas are affected, the partition takes no writes: a majority of its voters must be up. See aitta partition describe."
           runbook: docs/operating/troubleshooting.md#partition-has-no-primary
 
+      # The lowest count is the true one, because a node that is cut off sees all others as down.
       - alert: AittaUnderReplicated
-        expr: max(aitta_partitions_under_replicated) > 0
+        expr: min(sum without (kind) (aitta_partitions_under_replicated)) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have fewer replicas than wanted"
-          description: "They should have been rebuilt by now. aitta migrations shows the moves, and why some wait."
+          summary: "{{ $value }} partitions are under-replicated, counting internal ones"
+          description: "Start the nodes that are down, or add nodes. aitta migrations shows the repairs, and why some wait."
           runbook: docs/operating/cluster.md#replica-moves-slowdown-and-stuck
 
       - alert: AittaReplicaLags

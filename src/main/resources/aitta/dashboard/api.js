@@ -102,7 +102,7 @@ function kindOf(status, json) {
  */
 export class Feed {
   /**
-   * @param request gives the path and its parameters, or null: not now
+   * @param request gives the path and its parameters, or null if there is nothing to ask for, which also drops the last response
    * @param steady whether the feed keeps its interval after a slow response
    */
   constructor(name, everyMillis, request, told, { steady = false } = {}) {
@@ -123,11 +123,9 @@ export class Feed {
     const begun = performance.now();
     try {
       const request = this.request();
-      if (request) {
-        this.data = await ask(...request);
-        this.error = null;
-        this.at = Date.now();
-      }
+      this.data = request ? await ask(...request) : null;
+      this.error = null;
+      this.at = Date.now();
     } catch (failure) {
       if (!(failure instanceof ApiError)) {
         throw failure;

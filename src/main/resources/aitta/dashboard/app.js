@@ -1,14 +1,15 @@
 // The entry point: polls the node, and passes its responses to the views.
 
 import { denies, Feed, hasToken, useToken } from './api.js';
+import { Balance, ranked } from './balance.js';
 import { GAP_MILLIS, LineChart, marksLegend, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
 import { DiskUsage } from './disk.js';
 import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
-import { attention, expiringCertificates, httpEndpointOf, isLive, lacksPrimary, maxLag, membersOf, nameOf } from './model.js';
-import { nodesTable, showMigrations, showNodes, showTables, SlowLog, tablesTable, TopLists } from './panels.js';
+import { attention, expiringCertificates, figureOf, httpEndpointOf, isLive, MANY, membersOf, nameOf, sizeOf } from './model.js';
+import { nodesTable, runningMoves, showMigrations, showNodes, showTables, SlowLog, tablesTable, TopLists } from './panels.js';
 
 /** The API reports the live state of no more partitions than this at once. */
 const MAX_LIVE_PARTITIONS = 4096;
@@ -26,7 +27,8 @@ const samples = new Samples();
 /** The time of the last sample. The nodes' history fills the gap since then: at the start, and after a pause. */
 let sampledAt = 0;
 const downSince = new Map();
-const tables = { nodes: nodesTable(), tables: tablesTable() };
+const tables = { nodes: nodesTable(chooseNode), tables: tablesTable() };
+const balance = new Balance(chooseNode);
 const topLists = new TopLists();
 const slowLog = new SlowLog();
 const keys = new KeyBrowser();
@@ -39,19 +41,33 @@ const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-tab
 const feeds = {
   // The age of this feed's last response decides whether the page says "no connection", so the feed must not back off.
   nodes: new Feed('nodes', 1000, () => ['nodes'], toldNodes, { steady: true }),
-  topology: new Feed('topology', 10_000, () => ['topology'], told),
+  topology: new Feed('topology', 10_000, () => ['topology'], toldTopology),
   partitions: new Feed('partitions', 2000, livePartitions, told),
-  info: new Feed('info', 1000, () => ['info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined, events: true }], toldInfo),
-  migrations: new Feed('migrations', 2000, () => ['migrations', { ended: true }], told),
-  top: new Feed('top', 3000, () => ['top', { limit: TOP_ENTRIES, order: byId('top-order').value }], told),
-  slowLog: new Feed('slow-log', 3000, () => ['slow-log', { limit: SLOW_REQUESTS }], told),
+  info: new Feed('info', 1000, () => ofAllTables('info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined, events: true }), toldInfo),
+  migrations: new Feed('migrations', 2000, () => ofAllTables('migrations', { ended: true }), told),
+  top: new Feed('top', 3000, () => ofAllTables('top', { limit: TOP_ENTRIES, order: byId('top-order').value }), told),
+  slowLog: new Feed('slow-log', 3000, () => ofAllTables('slow-log', { limit: SLOW_REQUESTS }), told),
 };
 
+/**
+ * Which tables the token can read: `all`, `some`, or `unknown` until the topology has told. The page sends no request
+ * that it knows to be forbidden, because each rejection is a line in the node's audit log.
+ */
+let access = 'unknown';
+
+const ofAllTables = (...request) => (access === 'all' ? request : null);
+
 function livePartitions() {
-  const topology = feeds.topology.data;
   const table = byId('map-table').value;
-  const partitions = topology?.partitions?.filter((one) => !table || one.table === table).length ?? 0;
-  return partitions > MAX_LIVE_PARTITIONS ? null : ['partitions', { live: true, table }];
+  const partitions = feeds.topology.data?.partitions?.filter((one) => !table || one.table === table).length ?? 0;
+  const isAllowed = access === 'all' || (access === 'some' && table !== '');
+  return isAllowed && partitions <= MAX_LIVE_PARTITIONS ? ['partitions', { live: true, table }] : null;
+}
+
+function chooseNode(id) {
+  map.choose(id);
+  show();
+  byId('map').scrollIntoView();
 }
 
 // ---- responses ---------------------------------------------------------------------------------------------------------
@@ -71,24 +87,34 @@ function toldNodes(feed) {
   told(feed);
 }
 
+function toldTopology(feed) {
+  const before = access;
+  access = feed.data?.filtered ? 'some' : 'all';
+  if (access !== before) {
+    [feeds.partitions, feeds.info, feeds.migrations, feeds.top, feeds.slowLog].forEach((other) => other.refresh());
+  }
+  told(feed);
+}
+
 function toldInfo(feed) {
   const now = Date.now();
   if (feed.error) {
     samples.add(now, {});
-  } else {
-    const { traffic, tables = [], nodes = [], history = [], events = [] } = feed.data;
+  } else if (feed.data) {
+    const { traffic, nodes = [], history = [], events = [] } = feed.data;
     samples.setEvents(now, events);
     if (history.length > 0) {
       const past = (one) => ({ at: now - number(one.age_millis), values: chartValues(one.traffic, number(one.max_lag), Object.entries(one.nodes)) });
       samples.backfill(sampledAt, history.map(past));
       showGaps(history, nodes);
     }
-    const lag = Math.max(0, ...tables.map((table) => number(table.max_lag)));
-    samples.add(now, chartValues(traffic, lag, nodes.filter((status) => status.process).map((status) => [status.node, status.process])));
+    samples.add(now, chartValues(traffic, maxLag(feed.data), nodes.filter((status) => status.process).map((status) => [status.node, status.process])));
     sampledAt = now;
   }
   told(feed);
 }
+
+const maxLag = (info) => Math.max(0, ...(info.tables ?? []).map((table) => number(table.max_lag)));
 
 /** @param processes pairs of a node's id and what its process takes */
 function chartValues(traffic = {}, lag, processes) {
@@ -106,13 +132,17 @@ function chartValues(traffic = {}, lag, processes) {
     values[`cpu ${node}`] = number(process.cpu_cores);
     values[`memory ${node}`] = number(process.resident_bytes) / MIB || null;
   }
+  for (const what of Object.keys(nodeCharts)) {
+    const sorted = processes.map(([node]) => values[`${what} ${node}`]).filter((value) => value !== null).sort((a, b) => a - b);
+    Object.assign(values, { [`highest ${what}`]: sorted.at(-1), [`median ${what}`]: sorted[Math.floor(sorted.length / 2)], [`lowest ${what}`]: sorted[0] });
+  }
   return values;
 }
 
 /** The sums of the past lack the nodes that have lost their history. Nodes never start in the same second, which is no gap. */
 function showGaps(history, nodes) {
   const lacking = nodes.filter(({ node, responded }) => !responded || history.filter((one) => !Object.hasOwn(one.nodes, node)).length > 6);
-  const names = lacking.map((status) => status.node).join(', ');
+  const names = lacking.length > MANY ? `${lacking.length} nodes` : lacking.map((status) => status.node).join(', ');
   text(byId('traffic-gaps'), names ? `; the earlier part lacks ${names} (down or started since)` : '');
 }
 
@@ -172,7 +202,8 @@ const nodeCharts = {
 
 function drawCharts(nodes) {
   for (const [what, chart] of Object.entries(nodeCharts)) {
-    chart.setSeries(nodes.map((node, i) => ({ id: `${what} ${node.id}`, label: node.id, colour: `node-${i % NODE_COLOURS}`, unfilled: true })));
+    const lines = nodes.length > MANY ? ['highest', 'median', 'lowest'].map((label) => [`${label} ${what}`, label]) : nodes.map(({ id }) => [`${what} ${id}`, id]);
+    chart.setSeries(lines.map(([id, label], i) => ({ id, label, colour: `node-${i % NODE_COLOURS}`, unfilled: true })));
   }
   [...charts, ...Object.values(nodeCharts)].forEach((chart) => chart.draw());
 }
@@ -185,14 +216,21 @@ function show() {
   const nodes = membersOf(listed);
   const partitions = partitionsNow();
   const loads = loadsByNode();
+  const rows = ranked(nodes, loads);
+  const isLarge = nodes.length > MANY;
+  const ordered = isLarge ? rows.map((row) => row.node) : nodes;
   showConnection();
-  showTiles(nodes, partitions);
+  attribute(document.body, 'data-some-tables', access === 'some');
+  byId('some-tables').hidden = access !== 'some';
+  showTiles();
   showAttention(nodes, partitions);
-  map.show({ nodes, partitions, tables: topology?.tables ?? [], orchestrator: topology?.orchestrator_node, loads });
+  placeBalance(isLarge ? byId('map') : byId('migrations'));
+  balance.show(rows, runningMoves(feeds.migrations.data), feeds.migrations.data);
+  map.show({ nodes: ordered, partitions, tables: topology?.tables ?? [], orchestrator: topology?.orchestrator_node, loads });
   drawCharts(nodes);
-  showNodes(tables.nodes, listed, loads);
-  showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions);
-  text(byId('cluster-version'), topology?.cluster_version ? `cluster version ${topology.cluster_version}` : '');
+  showNodes(tables.nodes, [...ordered, ...listed.filter((node) => !nodes.includes(node))], loads);
+  showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions, counts());
+  text(byId('cluster-version'), topology?.cluster_version ? `cluster version ${topology.cluster_version}, epoch ${topology.epoch}` : '');
   keys.offer(topology?.tables ?? []);
   diskUsage.offer(topology?.tables ?? []);
   if (feeds.migrations.data) {
@@ -207,19 +245,27 @@ function show() {
   showProblems();
 }
 
+/** The map shows a small cluster best, and the balance a large one. */
+function placeBalance(next) {
+  if (byId('balance').nextElementSibling !== next) {
+    next.before(byId('balance'));
+  }
+}
+
 /** The placement in the newest topology received, with the replicas' live state where it is known. */
 function partitionsNow() {
   const topology = feeds.topology.data;
   const live = feeds.partitions.error || Date.now() - feeds.partitions.at > STALE_MILLIS ? null : feeds.partitions.data;
+  const placed = [...(topology?.partitions ?? []), ...(topology?.tables ?? []).flatMap((table) => table.coordinator ?? [])];
   if (!live) {
-    return topology?.partitions ?? [];
+    return placed;
   }
-  const told = new Map((live.partitions ?? []).map((partition) => [nameOf(partition), partition]));
+  const told = new Map([...(live.partitions ?? []), ...(live.coordinators ?? [])].map((partition) => [nameOf(partition), partition]));
   if (!topology) {
     return [...told.values()];
   }
   const isNewer = BigInt(live.epoch) >= BigInt(topology.epoch);
-  return (topology.partitions ?? []).map((partition) => {
+  return placed.map((partition) => {
     const known = told.get(nameOf(partition));
     return !known ? partition : isNewer ? known : withStates(partition, known);
   });
@@ -246,6 +292,8 @@ function loadsByNode() {
         diskFreeBytes: number(status.disk_free_bytes),
         uptimeMillis: number(status.uptime_millis),
         process: status.process,
+        loadShare: status.load_share,
+        bytesShare: status.bytes_share,
       });
     }
   }
@@ -254,28 +302,38 @@ function loadsByNode() {
 
 const minorityWarning = () => feeds.nodes.data?.minority_warning;
 
-function showTiles(nodes, partitions) {
-  const byNode = new Map(nodes.map((node) => [node.id, node]));
-  const up = nodes.filter(isLive).length;
-  const served = partitions.filter((partition) => !lacksPrimary(partition, byNode)).length;
-  const traffic = feeds.info.data?.traffic;
-  const size = feeds.info.data?.nodes?.reduce((sum, status) => sum + number(status.store_bytes), 0);
-  const lag = Math.max(0, ...partitions.map(maxLag));
+/** A node that may be cut off cannot tell what the other nodes' replicas are doing. */
+const counts = () => (minorityWarning() ? undefined : feeds.nodes.data?.counts);
+
+function showTiles() {
+  const nodes = feeds.nodes.data?.counts;
+  const total = counts()?.total;
+  const info = feeds.info.data;
+  const partitions = (name, some, title) => ({ name, value: total ? figureOf(some) : '–', title });
   const tiles = [
-    { name: 'Nodes up', value: nodes.length > 0 ? `${up} of ${nodes.length}` : '–', bad: up < nodes.length },
-    { name: 'Partitions served', value: partitions.length > 0 && !minorityWarning() ? `${served} of ${partitions.length}` : '–', bad: served < partitions.length },
-    { name: 'Epoch', value: feeds.nodes.data?.epoch ?? feeds.topology.data?.epoch ?? '–' },
-    { name: 'Reads', value: traffic ? rate(traffic.reads_per_second) : '–' },
-    { name: 'Writes', value: traffic ? rate(traffic.writes_per_second) : '–' },
-    { name: 'Write p99', value: latency(traffic?.write_p99_millis) },
-    { name: 'Max lag', value: partitions.length > 0 ? count(lag) : '–' },
-    { name: 'Stored', value: size === undefined ? '–' : bytes(size) },
-    lastBackupTile(feeds.info.data),
+    { name: 'Nodes up', value: nodes ? `${number(nodes.nodes_up)} of ${nodes.nodes}${nodes.nodes_in_maintenance > 0 ? ` (${nodes.nodes_in_maintenance} in maintenance)` : ''}` : '–', bad: nodes?.nodes_down > 0 },
+    partitions('Partitions', total?.partitions, 'Internal are the partition of _meta and the coordinators of tables'),
+    { ...partitions('Under-replicated', total?.under_replicated, 'Partitions with too few voters on nodes that are up or in maintenance'), warn: sizeOf(total?.under_replicated) > 0 },
+    { ...partitions('Without quorum', total?.without_quorum, 'Partitions without a majority of their voters on nodes that are up'), bad: sizeOf(total?.without_quorum) > 0 },
   ];
-  const make = (tile) => el('div', { class: 'tile', 'data-tile': tile.name }, el('span', { class: 'quiet' }, tile.name), el('b'));
+  if (access !== 'some') {
+    tiles.push(
+      { name: 'Reads', value: info?.traffic ? rate(info.traffic.reads_per_second) : '–' },
+      { name: 'Writes', value: info?.traffic ? rate(info.traffic.writes_per_second) : '–' },
+      { name: 'Write p99', value: latency(info?.traffic?.write_p99_millis) },
+      { name: 'Max lag', value: info ? count(maxLag(info)) : '–' },
+      { name: 'Stored', value: info?.nodes ? bytes(info.nodes.reduce((sum, status) => sum + number(status.store_bytes), 0)) : '–', title: 'The stores of all nodes that respond' },
+      lastBackupTile(info),
+    );
+  }
+  const make = (tile) => el('div', { class: 'tile', 'data-tile': tile.name }, el('span', { class: 'quiet' }, tile.name), el('b', {}, el('span'), el('small')));
   follow(byId('tiles'), tiles, (tile) => tile.name, make, (element, tile) => {
-    text(element.lastChild, tile.value);
+    // What follows the main number is set in small type, on a line of its own.
+    const [, main, rest] = /^(.*?)((?: \+ | \(| internal).*)?$/.exec(tile.value);
+    text(element.lastChild.firstChild, main);
+    text(element.lastChild.lastChild, rest ?? '');
     attribute(element, 'data-bad', Boolean(tile.bad));
+    attribute(element, 'data-warn', Boolean(tile.warn));
     attribute(element, 'title', tile.title);
   });
 }
@@ -292,7 +350,8 @@ function lastBackupTile(info) {
 
 function showAttention(nodes, partitions) {
   const since = (node) => (downSince.has(node) ? ` since ${new Date(downSince.get(node)).toLocaleTimeString('en-GB')}` : '');
-  const found = nodes.length > 0 ? attention(nodes, partitions, feeds.topology.data, since, minorityWarning()) : [];
+  const liveCounts = feeds.info.error ? undefined : feeds.info.data?.counts;
+  const found = nodes.length > 0 ? attention({ nodes, partitions, topology: feeds.topology.data, counts: counts(), liveCounts, since, minorityWarning: minorityWarning() }) : [];
   found.push(...expiringCertificates(feeds.info.data));
   found.sort((a, b) => (a.kind === b.kind ? 0 : a.kind === 'bad' ? -1 : 1));
   const make = () => el('li');
@@ -397,8 +456,9 @@ function askForToken(why) {
 function haveToken(token) {
   useToken(token);
   asked = false;
+  access = 'unknown';
   dialog.close();
-  Object.values(feeds).forEach((feed) => feed.refresh());
+  Object.values(feeds).forEach((feed) => Object.assign(feed, { data: null, error: null }).refresh());
 }
 
 keys.told = (failure) => {

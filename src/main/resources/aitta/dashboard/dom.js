@@ -78,26 +78,38 @@ export function follow(parent, items, keyOf, make, update) {
 /**
  * A table that follows a list. A column: `{label, of(item) -> string | Node, number?, wide?}`; on a narrow screen each row is
  * shown as a card, its cells under their labels. With `make(item) -> Node` instead of `of`, a cell is filled only once, so that a
- * button in it keeps the focus.
+ * button in it keeps the focus. A column with `allTables` is hidden from a token that can read only some tables. With a `limit`,
+ * only the first rows are shown until the user asks for all.
  */
 export class ListTable {
-  constructor(table, columns, { caption, keyOf, empty }) {
+  constructor(table, columns, { caption, keyOf, empty, limit = Infinity }) {
+    this.limit = limit;
+    this.isOpen = false;
+    this.more = el('button', { type: 'button', class: 'more', hidden: true, onclick: () => this.#toggle() });
     this.columns = columns;
     this.keyOf = keyOf;
     this.body = el('tbody');
     this.empty = el('p', { class: 'empty', hidden: true }, empty);
-    const heads = columns.map((column) => el('th', { scope: 'col', class: column.number ? 'number' : null }, column.label));
+    const heads = columns.map((column) => el('th', { scope: 'col', class: classOf(column) }, column.label));
     table.append(el('caption', { class: 'hidden' }, caption), el('thead', {}, el('tr', {}, ...heads)), this.body);
-    table.parentNode.after(this.empty);
+    table.parentNode.after(this.empty, this.more);
     this.table = table;
   }
 
+  #toggle() {
+    this.isOpen = !this.isOpen;
+    this.show(...this.last);
+  }
+
   show(items, decorate = () => {}) {
+    this.last = [items, decorate];
+    this.more.hidden = items.length <= this.limit;
+    text(this.more, this.isOpen ? `Show the first ${this.limit}` : `Show all ${items.length}`);
     this.table.hidden = items.length === 0;
     this.empty.hidden = items.length > 0;
     follow(
       this.body,
-      items,
+      this.isOpen ? items : items.slice(0, this.limit),
       this.keyOf,
       (item) => el('tr', {}, ...this.columns.map((column) => cell(column, column.make?.(item)))),
       (row, item) => {
@@ -108,10 +120,12 @@ export class ListTable {
   }
 }
 
+const classOf = (column) => [column.number && 'number', column.wide && 'wide', column.allTables && 'all-tables'].filter(Boolean).join(' ') || null;
+
 function cell(column, content) {
   const attributes = {
     scope: column.head ? 'row' : null,
-    class: [column.number && 'number', column.wide && 'wide'].filter(Boolean).join(' ') || null,
+    class: classOf(column),
     'data-label': column.label,
   };
   return el(column.head ? 'th' : 'td', attributes, content);

@@ -1,18 +1,20 @@
 // The cluster map: a card for each node, a cell for each replica, and a details panel for the hovered item.
 
-import { attribute, el, follow, text } from './dom.js';
+import { attribute, byId, el, follow, text } from './dom.js';
 import { bytes, count, cpu, plural, rate, span, words } from './format.js';
-import { flagOf, httpEndpointOf, isLive, nameOf, replicasOf, slotsOf } from './model.js';
+import { COORDINATOR, flagOf, httpEndpointOf, isLive, MANY, nameOf, replicasOf, slotsOf } from './model.js';
 
 /** More cells than this help nobody, and slow the page down. */
 const MAX_CELLS = 6000;
 /** The number of replicas per table and node from which cells are drawn small and unlabeled. */
-const MANY = 120;
+const MANY_CELLS = 120;
+/** The number of cards in a large cluster. */
+const CARDS = 3;
 
 export class ClusterMap {
   /** @param select the table that is shown; @param told when another is chosen */
   constructor(place, inspector, select, told) {
-    Object.assign(this, { place, inspector, select, pointed: null, held: null, view: { nodes: [], partitions: [], loads: new Map() } });
+    Object.assign(this, { place, inspector, select, pointed: null, held: null, chosen: null, view: { nodes: [], partitions: [], loads: new Map() } });
     place.addEventListener('pointerover', (event) => this.#point(subjectOf(event.target)));
     place.addEventListener('pointerleave', () => this.#point(null));
     place.addEventListener('focusin', (event) => {
@@ -27,16 +29,26 @@ export class ClusterMap {
     this.#inspect();
   }
 
-  /** @param loads by node id; what is known of each */
+  /** Puts a node's card first, and shows its details. */
+  choose(id) {
+    this.chosen = id;
+    this.held = `node ${id}`;
+  }
+
+  /** @param nodes the most notable first, if there are many; @param loads by node id; what is known of each */
   show({ nodes, partitions, tables, orchestrator, loads }) {
     this.view = { nodes, partitions, orchestrator, loads, byId: new Map(nodes.map((node) => [node.id, node])) };
     this.#showTables(tables);
     const wanted = partitions.filter((partition) => !this.select.value || partition.table === this.select.value);
-    const onNode = new Map(nodes.map((node) => [node.id, new Map()]));
+    const shown = this.#shown(nodes, wanted);
+    const isCut = shown.length < nodes.length;
+    attribute(this.place, 'data-cut', isCut);
+    text(byId('map-summary'), isCut ? `${shown.length} of ${nodes.length} nodes, the outliers first; click a node in a list to see it` : '');
+    const onNode = new Map(shown.map((node) => [node.id, new Map()]));
     let cells = 0;
     for (const partition of wanted) {
       for (const replica of partition.replicas) {
-        if (cells++ < MAX_CELLS) {
+        if ((!isCut || onNode.has(replica.node)) && cells++ < MAX_CELLS) {
           const byTable = onNode.get(replica.node) ?? onNode.set(replica.node, new Map()).get(replica.node);
           byTable.get(partition.table)?.push({ partition, replica }) ?? byTable.set(partition.table, [{ partition, replica }]);
         }
@@ -53,6 +65,16 @@ export class ClusterMap {
     this.#inspect();
   }
 
+  /** In a large cluster: the chosen node, and the first of those that hold a replica of these partitions. */
+  #shown(nodes, partitions) {
+    if (nodes.length <= MANY) {
+      return nodes;
+    }
+    const holders = new Set(partitions.flatMap((partition) => partition.replicas.map((replica) => replica.node)));
+    const others = nodes.filter((node) => node.id !== this.chosen && holders.has(node.id));
+    return [...nodes.filter((node) => node.id === this.chosen), ...others].slice(0, CARDS);
+  }
+
   #showTables(tables) {
     const options = [{ value: '', label: 'all' }, ...tables.map((table) => ({ value: table.name, label: table.name }))];
     follow(this.select, options, (one) => one.value, (one) => el('option', { value: one.value }, one.label), () => {});
@@ -61,11 +83,13 @@ export class ClusterMap {
   #updateCard(element, { node, byTable }) {
     attribute(element, 'data-state', node.state);
     attribute(element, 'data-live', String(isLive(node)));
+    attribute(element, 'data-planned', Boolean(node.maintenance));
     const [name, state, star, facts] = element.querySelectorAll('.node-name, .state, .star, .facts');
     text(name, node.id);
     attribute(name, 'aria-label', `Node ${node.id}, ${words(node.state)}`);
-    text(state, words(node.state));
+    text(state, words(node.state) + (node.maintenance ? ', in maintenance' : ''));
     attribute(state, 'data-state', node.state);
+    attribute(state, 'data-planned', Boolean(node.maintenance));
     star.hidden = this.view.orchestrator !== node.id;
     const load = this.view.loads.get(node.id);
     const traffic = load ? ` · ${rate(load.writes)} writes · ${rate(load.reads)} reads` : '';
@@ -76,7 +100,7 @@ export class ClusterMap {
 
   #updateGroup(place, { table, list }) {
     text(place.firstChild, table);
-    attribute(place, 'data-many', list.length > MANY);
+    attribute(place, 'data-many', list.length > MANY_CELLS);
     const sorted = list.sort((a, b) => a.partition.partition - b.partition.partition);
     follow(place.lastChild, sorted, (one) => nameOf(one.partition), newCell, (cell, { partition, replica }) => {
       const [flag, why] = flagOf(replica, partition, this.view.byId);
@@ -214,7 +238,7 @@ export class ClusterMap {
       el('h3', {}, `Partition ${nameOf(partition)}`),
       facts([
         ['State', partition.state && !partition.state.endsWith('UNSPECIFIED') ? words(partition.state) : null],
-        ['Slots', slotsOf(partition)],
+        ['Slots', partition.partition === COORDINATOR ? null : slotsOf(partition)],
         ['Split from', partition.parent],
         ['Size', partition.load ? bytes(partition.load.store_bytes) : null],
         ['Busy', partition.load ? `${partition.load.busy_percent} %` : null],
@@ -251,7 +275,7 @@ function newGroup() {
 
 function newCell({ partition }) {
   const subject = `partition ${nameOf(partition)}`;
-  return el('button', { class: 'cell', type: 'button', tabindex: -1, 'data-subject': subject }, String(partition.partition));
+  return el('button', { class: 'cell', type: 'button', tabindex: -1, 'data-subject': subject }, partition.partition === COORDINATOR ? 'C' : String(partition.partition));
 }
 
 /** The nearest focusable element in the row above or below. */

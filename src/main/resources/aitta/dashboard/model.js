@@ -1,13 +1,31 @@
-// What the page shows, put together from the API's responses.
+// What the page shows, put together from the API's responses. The page counts nothing that the command line or the
+// metrics also show: those numbers come from the node (ClusterCounts).
 
-import { number, span, words } from './format.js';
+import { count, number, plural, span, words } from './format.js';
 
 /** Log entries by which a replica may be behind without being shown as lagging: those that are normally in flight. */
 export const LAG_WORTH_TELLING = 1000;
 
+/** With more nodes or tables than this, the page shows the most notable ones first, and the others on request. */
+export const MANY = 12;
+/** A line of the alerts names this many nodes, tables or partitions. */
+const NAMED = 4;
+
 const LIVE = new Set(['NODE_STATE_UP', 'NODE_STATE_DRAINING', 'NODE_STATE_JOINING']);
 
 export const isLive = (node) => LIVE.has(node.state);
+
+/** Whether the node is down or has a fault, and that was not announced. */
+export const isTroubled = (node) => (node.maintenance ? Boolean(node.fault) && node.fault !== 'stopping' : Boolean(node.fault) || !isLive(node));
+
+/** The size of a PartitionCount. */
+export const sizeOf = (some) => number(some?.data) + number(some?.internal);
+
+/** A PartitionCount in the words of the command line: 8, 8 + 2 internal, 2 internal. */
+export function figureOf(some) {
+  const data = number(some?.data);
+  return some?.internal > 0 ? `${data > 0 ? `${count(data)} + ` : ''}${count(some.internal)} internal` : count(data);
+}
 
 /** The current members. The API also lists recently removed nodes, which must not raise a warning. */
 export const membersOf = (nodes) => nodes.filter((node) => node.state !== 'NODE_STATE_REMOVED');
@@ -23,7 +41,9 @@ export const replicasOf = (node) => (node.primaries ?? 0) + (node.secondaries ??
 export const nameOf = (partition) => `${partition.table}/${labelOf(partition.partition)}`;
 
 /** The API gives a table's coordinator the number 256. */
-export const labelOf = (partition) => (partition === 256 ? 'coordinator' : partition);
+export const COORDINATOR = 256;
+
+export const labelOf = (partition) => (partition === COORDINATOR ? 'coordinator' : partition);
 
 /** Whether the partition is the child of a split in progress. Its replicas are only just starting. */
 export const isSplitting = (partition) => partition.parent !== undefined && number(partition.term) === 0;
@@ -72,24 +92,10 @@ export function flagOf(replica, partition, nodes) {
   return ['', ''];
 }
 
-/** Whether the partition has no primary, or its primary's node is down. */
-export function lacksPrimary(partition, nodes) {
-  if (!isSplitting(partition) && partition.state && partition.state !== 'PARTITION_STATE_UNSPECIFIED') {
-    return partition.state === 'PARTITION_STATE_NO_PRIMARY';
-  }
-  const primary = partition.replicas.find((replica) => replica.role === 'ROLE_PRIMARY');
-  return !primary || !isLive(nodes.get(primary.node) ?? {});
-}
-
 const endOf = (maintenance) => new Date(number(maintenance.end_millis)).toLocaleString();
 
-/** The number of voters on live nodes. */
-export function liveVoters(partition, nodes) {
-  return partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isLive(nodes.get(replica.node) ?? {})).length;
-}
-
 /** The alerts to show: `[{kind: bad | warn, key, text}]`. */
-export function attention(nodes, partitions, topology, since, minorityWarning) {
+export function attention({ nodes, partitions, topology, counts, liveCounts, since, minorityWarning }) {
   if (minorityWarning) {
     // This node may be cut off, and then everything else that it could report is wrong.
     return [{ kind: 'bad', key: 'minority', text: minorityWarning }];
@@ -97,34 +103,35 @@ export function attention(nodes, partitions, topology, since, minorityWarning) {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const found = [];
   const tell = (kind, key, text) => found.push({ kind, key, text });
-  for (const node of nodes) {
-    if (node.maintenance && (!node.fault || node.fault === 'stopping')) {
-      tell('warn', `node ${node.id}`, `${node.id} is in planned maintenance until ${endOf(node.maintenance)}`);
-    } else if (node.fault) {
-      tell('bad', `node ${node.id}`, node.fault_message);
-    } else if (!isLive(node)) {
-      tell('bad', `node ${node.id}`, `${node.id} is ${words(node.state)}${since(node.id)}`);
-    } else if (node.state === 'NODE_STATE_DRAINING' || node.draining) {
-      tell('warn', `node ${node.id}`, `${node.id} is being drained`);
+  const aboutNodes = (kind, which, ofOne, ofMany) => {
+    if (which.length > NAMED) {
+      tell(kind, ofMany, `${which.length} nodes ${ofMany}: ${listOf(which.map((node) => node.id))}`);
+    } else {
+      which.forEach((node) => tell(kind, `node ${node.id}`, ofOne(node)));
     }
-  }
-  const orphans = partitions.filter((partition) => lacksPrimary(partition, byId));
-  if (orphans.length > 0) {
-    tell('bad', 'primary', `${some(orphans)} without a primary`);
-  }
+  };
+  const troubled = nodes.filter(isTroubled);
+  const others = nodes.filter((node) => !isTroubled(node));
+  aboutNodes('bad', troubled.filter((node) => !node.fault), (node) => `${node.id} is ${words(node.state)}${since(node.id)}`, 'are down');
+  aboutNodes('bad', troubled.filter((node) => node.fault), (node) => node.fault_message || `${node.id} has a fault: ${words(node.fault)}`, 'have a fault');
+  aboutNodes('warn', others.filter((node) => node.maintenance), (node) => `${node.id} is in planned maintenance until ${endOf(node.maintenance)}`, 'are in planned maintenance');
+  aboutNodes('warn', others.filter((node) => node.draining && !node.maintenance), (node) => `${node.id} is being drained`, 'are being drained');
+  const aboutPartitions = (kind, from, field, what) => {
+    const tables = Object.keys(from?.tables ?? {}).filter((table) => sizeOf(from.tables[table][field]) > 0);
+    if (tables.length > 0) {
+      tell(kind, field, `Partitions ${what}: ${figureOf(from.total[field])}, in ${listOf(tables.sort())}`);
+    }
+  };
+  aboutPartitions('bad', counts, 'without_quorum', 'without a quorum');
+  aboutPartitions('bad', liveCounts, 'without_primary', 'without a primary');
+  aboutPartitions('warn', counts, 'under_replicated', 'that are under-replicated');
   // A planned absence has its own line above.
   const isPlanned = (replica) => Boolean(byId.get(replica.node)?.maintenance);
-  const plannedAway = (partition) =>
-    partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isPlanned(replica) && !isLive(byId.get(replica.node))).length;
-  const thin = partitions.filter((partition) => liveVoters(partition, byId) + plannedAway(partition) < number(partition.replicas_wanted));
-  if (thin.length > 0) {
-    tell('warn', 'thin', `${some(thin)} with fewer live replicas than wanted`);
-  }
   const failed = partitions.filter((partition) => !isSplitting(partition) && partition.replicas.some((replica) => replica.state?.failed && !(replica.state.starting && isPlanned(replica))));
   if (failed.length > 0) {
     tell('bad', 'failed', `${some(failed)} with a failed replica`);
   }
-  const late = partitions.filter((partition) => maxLag(partition) > LAG_WORTH_TELLING);
+  const late = partitions.filter((partition) => partition.replicas.some((replica) => number(replica.state?.lag) > LAG_WORTH_TELLING && !isPlanned(replica)));
   if (late.length > 0) {
     tell('warn', 'late', `${some(late)} with a replica more than ${LAG_WORTH_TELLING} entries behind`);
   }
@@ -153,12 +160,6 @@ export function expiringCertificates(info) {
   return [...found.values()];
 }
 
-function some(partitions) {
-  const names = partitions.slice(0, 4).map(nameOf).join(', ');
-  const more = partitions.length > 4 ? ` and ${partitions.length - 4} more` : '';
-  return `${partitions.length} ${partitions.length === 1 ? 'partition' : 'partitions'} (${names}${more})`;
-}
+const listOf = (names) => names.slice(0, NAMED).join(', ') + (names.length > NAMED ? ` and ${names.length - NAMED} more` : '');
 
-export function maxLag(partition) {
-  return Math.max(0, ...partition.replicas.map((replica) => number(replica.state?.lag)));
-}
+const some = (partitions) => `${plural(partitions.length, 'partition')} (${listOf(partitions.map(nameOf))})`;

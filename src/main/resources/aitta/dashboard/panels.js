@@ -2,13 +2,15 @@
 
 import { attribute, byId, el, follow, ListTable, text } from './dom.js';
 import { bytes, clock, count, cpu, latency, millis, number, plural, rate, roundMillis, short, span, visible, words } from './format.js';
-import { isLive, isSplitting, labelOf, maxLag, nameOf, replicasOf, slotsOf } from './model.js';
+import { COORDINATOR, figureOf, isLive, isSplitting, labelOf, MANY, nameOf, replicasOf, sizeOf, slotsOf } from './model.js';
 
 const UNKNOWN = '–';
 
 const known = (value, format) => (value === undefined || value === null ? UNKNOWN : format(value));
 
 const stateChip = (state) => el('span', { class: 'state', 'data-state': state }, words(state));
+
+export const nodeButton = (node, choose) => el('button', { type: 'button', class: 'key', title: 'Show its replicas', onclick: () => choose(node.id) }, node.id);
 
 // ---- nodes -------------------------------------------------------------------------------------------------------------
 
@@ -27,30 +29,32 @@ const disk = ({ diskBytes, diskFreeBytes }) => usage('disk used', diskBytes - di
 
 function state(node) {
   const fault = node.fault ? el('span', { class: 'state', 'data-fault': true, title: node.fault_message }, node.fault.replaceAll('_', ' ')) : null;
-  return el('span', { class: 'usage' }, stateChip(node.state), fault);
+  const planned = node.maintenance ? el('span', { class: 'state', 'data-planned': true }, 'maintenance') : null;
+  return el('span', { class: 'usage' }, stateChip(node.state), planned, fault);
 }
 
-export function nodesTable() {
+/** @param choose is called with the id of a node that the user wants to see */
+export function nodesTable(choose) {
   return new ListTable(
     byId('nodes-table'),
     [
-      { label: 'Node', head: true, of: ({ node }) => node.id },
+      { label: 'Node', head: true, make: ({ node }) => nodeButton(node, choose) },
       { label: 'State', of: ({ node }) => state(node) },
       { label: 'Version', of: ({ node }) => node.release || UNKNOWN },
       { label: 'Zone', of: ({ node }) => node.zone || UNKNOWN },
       { label: 'Primaries', number: true, of: ({ node }) => `${count(node.primaries)} of ${count(replicasOf(node))}` },
-      { label: 'Reads', number: true, of: ({ load }) => known(load?.reads, rate) },
-      { label: 'Writes', number: true, of: ({ load }) => known(load?.writes, rate) },
-      { label: 'Write p99', number: true, of: ({ load }) => latency(load?.writeP99) },
-      { label: 'Lag', number: true, of: ({ load }) => known(load?.maxLag, count) },
-      { label: 'CPU', number: true, of: ({ load }) => known(load?.process?.cpu_cores, cpu) },
-      { label: 'Memory', of: ({ load }) => memory(load?.process) },
-      { label: 'Store', number: true, of: ({ load }) => known(load?.storeBytes, bytes) },
-      { label: 'Binlogs', number: true, of: ({ load }) => known(load?.journalBytes, bytes) },
-      { label: 'Disk', of: ({ load }) => known(load, disk) },
-      { label: 'Up for', number: true, of: ({ load }) => known(load?.uptimeMillis, span) },
+      { label: 'Reads', number: true, allTables: true, of: ({ load }) => known(load?.reads, rate) },
+      { label: 'Writes', number: true, allTables: true, of: ({ load }) => known(load?.writes, rate) },
+      { label: 'Write p99', number: true, allTables: true, of: ({ load }) => latency(load?.writeP99) },
+      { label: 'Lag', number: true, allTables: true, of: ({ load }) => known(load?.maxLag, count) },
+      { label: 'CPU', number: true, allTables: true, of: ({ load }) => known(load?.process?.cpu_cores, cpu) },
+      { label: 'Memory', allTables: true, of: ({ load }) => memory(load?.process) },
+      { label: 'Store', number: true, allTables: true, of: ({ load }) => known(load?.storeBytes, bytes) },
+      { label: 'Binlogs', number: true, allTables: true, of: ({ load }) => known(load?.journalBytes, bytes) },
+      { label: 'Disk', allTables: true, of: ({ load }) => known(load, disk) },
+      { label: 'Up for', number: true, allTables: true, of: ({ load }) => known(load?.uptimeMillis, span) },
     ],
-    { caption: 'Nodes', keyOf: ({ node }) => node.id, empty: 'No node is known yet.' },
+    { caption: 'Nodes', keyOf: ({ node }) => node.id, empty: 'No node is known yet.', limit: MANY },
   );
 }
 
@@ -68,21 +72,21 @@ export function tablesTable() {
     byId('tables-table'),
     [
       { label: 'Table', head: true, of: ({ table }) => table.name },
-      { label: 'Partitions', number: true, of: ({ table }) => count(table.partitions) + (table.partitions_wanted ? ` → ${table.partitions_wanted}` : '') },
+      { label: 'Partitions', number: true, of: ({ table, counts }) => known(counts?.partitions, figureOf) + (table.partitions_wanted ? ` → ${table.partitions_wanted}` : '') },
       { label: 'Replicas', number: true, of: ({ table }) => count(table.replicas) },
-      { label: 'Too few replicas', number: true, of: ({ table, status }) => count(status?.under_replicated ?? table.under_replicated) },
-      { label: 'Size', number: true, of: ({ status }) => known(status?.store_bytes, bytes) },
-      { label: 'Reads', number: true, of: ({ status }) => known(status?.traffic?.reads_per_second, rate) },
-      { label: 'Writes', number: true, of: ({ status }) => known(status?.traffic?.writes_per_second, rate) },
-      { label: 'Read p99', number: true, of: ({ status }) => latency(status?.traffic?.read_p99_millis) },
-      { label: 'Write p99', number: true, of: ({ status }) => latency(status?.traffic?.write_p99_millis) },
-      { label: 'Max lag', number: true, of: ({ status, own }) => count(status?.max_lag ?? Math.max(0, ...own.map(maxLag))) },
+      { label: 'Under-replicated', number: true, of: ({ counts }) => (counts ? figureOf(counts.under_replicated) : UNKNOWN) },
+      { label: 'Size', number: true, allTables: true, of: ({ status }) => known(status?.store_bytes, bytes) },
+      { label: 'Reads', number: true, allTables: true, of: ({ status }) => known(status?.traffic?.reads_per_second, rate) },
+      { label: 'Writes', number: true, allTables: true, of: ({ status }) => known(status?.traffic?.writes_per_second, rate) },
+      { label: 'Read p99', number: true, allTables: true, of: ({ status }) => latency(status?.traffic?.read_p99_millis) },
+      { label: 'Write p99', number: true, allTables: true, of: ({ status }) => latency(status?.traffic?.write_p99_millis) },
+      { label: 'Max lag', number: true, allTables: true, of: ({ status }) => known(status?.max_lag, count) },
       { label: 'Time to live', number: true, of: ({ table }) => timeToLive(table) },
       { label: 'Splits', of: ({ table }) => (table.sharded ? 'auto' : 'manual') },
-      { label: 'Cross partitions', number: true, of: ({ status }) => crossing(status?.cross_partition) },
+      { label: 'Cross partitions', number: true, allTables: true, of: ({ status }) => crossing(status?.cross_partition) },
       { label: 'Slots', of: ({ own }) => slotBar(own) },
     ],
-    { caption: 'Tables', keyOf: ({ table }) => table.name, empty: 'There is no table.' },
+    { caption: 'Tables', keyOf: ({ table }) => table.name, empty: 'There is no table.', limit: MANY },
   );
 }
 
@@ -116,28 +120,35 @@ function timeToLive(table) {
   return value > 0 ? span(value) : 'none';
 }
 
-export function showTables(list, tables, info, partitions) {
+export function showTables(list, tables, info, partitions, counts) {
   const byTable = new Map(tables.map((table) => [table.name, []]));
-  partitions.forEach((partition) => byTable.get(partition.table)?.push(partition));
+  partitions.filter((one) => one.partition !== COORDINATOR).forEach((partition) => byTable.get(partition.table)?.push(partition));
   const statuses = new Map((info?.tables ?? []).map((status) => [status.table, status]));
-  list.show(
-    tables.map((table) => ({ table, status: statuses.get(table.name), own: byTable.get(table.name) })),
-    (row, { table, status }) => attribute(row, 'data-flag', number(status?.without_primary) > 0 ? 'bad' : number(table.under_replicated) > 0 ? 'warn' : null),
-  );
+  const countsOf = new Map(Object.entries(counts?.tables ?? {}));
+  const rows = tables.map((table) => ({ table, status: statuses.get(table.name), own: byTable.get(table.name), counts: countsOf.get(table.name) }));
+  const flag = (row) => (sizeOf(row.counts?.without_quorum) + number(row.status?.without_primary) > 0 ? 'bad' : sizeOf(row.counts?.under_replicated) > 0 ? 'warn' : null);
+  if (rows.length > MANY) {
+    const urgency = (row) => [null, 'warn', 'bad'].indexOf(flag(row));
+    rows.sort((a, b) => urgency(b) - urgency(a) || b.table.partitions - a.table.partitions);
+  }
+  list.show(rows, (element, row) => attribute(element, 'data-flag', flag(row)));
 }
 
 // ---- migrations --------------------------------------------------------------------------------------------------------
 
 const OVER = new Set(['MIGRATION_PHASE_DONE', 'MIGRATION_PHASE_CANCELLED', 'MIGRATION_PHASE_FAILED']);
 
+/** A large cluster moves hundreds of replicas at once. */
+const LISTED_MOVES = 6;
+
+export const runningMoves = (data) => (data?.migrations ?? []).filter((one) => !OVER.has(one.phase));
+
 export function showMigrations(data) {
-  const all = data.migrations ?? [];
-  const running = all.filter((one) => !OVER.has(one.phase));
-  const ended = all.filter((one) => OVER.has(one.phase)).sort((a, b) => number(b.ended_millis) - number(a.ended_millis));
-  const planned = data.planned === undefined ? '' : `, ${count(data.planned)} planned`;
-  const balance = data.balancing_paused ? ', balancing is paused' : data.balance ? `; ${data.balance}` : '';
-  text(byId('migrations-summary'), `${running.length} in progress${planned}${balance}`);
-  follow(byId('migrations-list'), running, (one) => one.id, newMigration, updateMigration);
+  const running = runningMoves(data).sort((a, b) => number(a.id) - number(b.id));
+  const ended = (data.migrations ?? []).filter((one) => OVER.has(one.phase)).sort((a, b) => number(b.ended_millis) - number(a.ended_millis));
+  const rest = running.length > LISTED_MOVES ? `; these are the oldest, and “aitta migrations” lists all` : '';
+  text(byId('migrations-summary'), `${running.length} in progress${rest}`);
+  follow(byId('migrations-list'), running.slice(0, LISTED_MOVES), (one) => one.id, newMigration, updateMigration);
   byId('migrations-ended').hidden = ended.length === 0;
   text(byId('migrations-ended').firstElementChild, `${plural(ended.length, 'migration')} finished`);
   follow(byId('migrations-ended-list'), ended, (one) => one.id, newMigration, updateMigration);

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.MemoryBudget;
 import io.aitta.api.TopologySource;
+import io.aitta.api.admin.Counts;
 import io.aitta.common.ApiEnums;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
@@ -23,7 +24,8 @@ import io.aitta.platform.security.TokenExpiries;
 import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
-import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.PartitionCount;
+import io.aitta.proto.v1.TableCounts;
 import io.aitta.raft.Status;
 import io.aitta.redis.port.server.RedisServer;
 import io.aitta.storage.journal.Journal;
@@ -44,6 +46,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -312,13 +315,15 @@ final class NodeMeters {
                     "kind",
                     name);
         }
-        gauge(
+        partitions("aitta.partitions", "Partitions of the cluster", TableCounts::getPartitions);
+        partitions(
                 "aitta.partitions.under.replicated",
-                "Partitions of the cluster with fewer voters than wanted",
-                messages,
-                all -> all.current().getTablesList().stream()
-                        .mapToDouble(Table::getUnderReplicated)
-                        .sum());
+                "Partitions of the cluster with too few voters on nodes that are up or in maintenance",
+                TableCounts::getUnderReplicated);
+        partitions(
+                "aitta.partitions.without.quorum",
+                "Partitions of the cluster without a majority of their voters on nodes that are up",
+                TableCounts::getWithoutQuorum);
         gauge(
                 "aitta.migrations.in.progress",
                 "Moves of replicas in progress in the cluster",
@@ -349,6 +354,13 @@ final class NodeMeters {
                             .tag("outcome", outcome.name().toLowerCase(Locale.ROOT))
                             .register(registry));
         }
+    }
+
+    private void partitions(String name, String description, Function<TableCounts, PartitionCount> which) {
+        Supplier<PartitionCount> count =
+                () -> which.apply(Counts.of(messages.current()).getTotal());
+        gauge(name, description, count, source -> source.get().getData(), "kind", "data");
+        gauge(name, description, count, source -> source.get().getInternal(), "kind", "internal");
     }
 
     /**

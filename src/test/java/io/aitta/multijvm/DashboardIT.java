@@ -5,21 +5,36 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.util.JsonFormat;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
+import io.aitta.api.admin.SimulatedResponses;
+import io.aitta.common.PartitionId;
+import io.aitta.platform.security.Grant;
+import io.aitta.platform.security.TokenFile;
+import io.aitta.platform.security.Tokens;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
+import io.aitta.tools.cli.Shell;
+import io.aitta.topology.reconciler.LargeCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -101,14 +116,12 @@ class DashboardIT {
         var table = stage.ownTable();
         open();
         // The epoch may still change shortly after tables were created or dropped.
-        Await.until("the page's epoch is the cluster's", CLIENT_LIMIT, () -> page.text("[data-tile='Epoch'] b")
-                .equals(Long.toString(cluster.topology().getEpoch())));
+        Await.until("the page's epoch is the cluster's", CLIENT_LIMIT, () -> page.text("#cluster-version")
+                .endsWith(", epoch " + cluster.topology().getEpoch()));
         var topology = cluster.topology();
         assertThat(page.texts("#cluster-map .node-name")).containsExactly("n1", "n2", "n3");
         assertThat(page.texts("#cluster-map .state")).containsOnly("up");
         assertThat(page.text("[data-tile='Nodes up'] b")).isEqualTo("3 of 3");
-        page.await("said('[data-tile=\"Partitions served\"] b') === '%1$d of %1$d'"
-                .formatted(topology.getPartitionsCount()));
         assertThat(page.texts("#tables-table tbody th"))
                 .containsExactlyElementsOf(
                         topology.getTablesList().stream().map(Table::getName).toList())
@@ -135,11 +148,11 @@ class DashboardIT {
     }
 
     private Set<String> primaries() {
-        return cluster.topology().getPartitionsList().stream()
+        return AdminCommands.groupsOf(cluster.topology())
                 .flatMap(partition -> partition.getReplicasList().stream()
                         .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
-                        .map(replica ->
-                                partition.getTable() + "/" + partition.getPartition() + " " + replica.getNode()))
+                        .map(replica -> partition.getTable() + "/" + PartitionId.label(partition.getPartition()) + " "
+                                + replica.getNode()))
                 .collect(Collectors.toSet());
     }
 
@@ -468,6 +481,123 @@ class DashboardIT {
         assertThat(page.texts("#keys-list .key")).doesNotHaveDuplicates();
     }
 
+    /** The shared cluster's other tables have 3 replicas too, so every partition has one on n3. */
+    @Test
+    void thePageTheCommandsAndTheMetricsAgreeInHealthFailureAndMaintenance() {
+        String table = stage.ownTable();
+        var topology = cluster.topology();
+        int data = topology.getPartitionsCount() - 1;
+        int internal = (int) AdminCommands.groupsOf(topology).count() - data;
+        var victim = cluster.node(3);
+        var shell = new Shell(cluster.node(1).endpoint().toString());
+        open();
+        allAgree(shell, table, new Expected(data, internal, "3 of 3", "", false));
+
+        cluster.kill(victim);
+        allAgree(shell, table, new Expected(data, internal, "2 of 3", " (1 down)", true));
+        page.screenshot(Path.of("target", "node-down.png"));
+
+        cluster.restart(victim);
+        assertThat(shell.run("wait-healthy").status()).isZero();
+        assertThat(shell.run("node", "maintenance", "n3", "--for", "10m").status())
+                .isZero();
+        cluster.stop(victim);
+        allAgree(shell, table, new Expected(data, internal, "2 of 3 (1 in maintenance)", " (1 in maintenance)", false));
+        page.await("all('#attention li').length === 1 && said('#attention').includes('n3 is in planned maintenance')");
+        assertThat(page.texts(".tile:is([data-bad], [data-warn]):not([data-tile='Last backup'])"))
+                .isEmpty();
+        page.screenshot(Path.of("target", "maintenance.png"));
+
+        cluster.restart(victim);
+        assertThat(shell.run("node", "end-maintenance", "n3").status()).isZero();
+    }
+
+    /** @param absent what {@code aitta check} says after the number of nodes */
+    private record Expected(int data, int internal, String nodesUp, String absent, boolean isDegraded) {}
+
+    private void allAgree(Shell shell, String table, Expected expected) {
+        String all = expected.data + " + " + expected.internal + " internal";
+        String ofTable = expected.isDegraded ? "3 + 1 internal" : "0";
+        var tiles = List.of(expected.nodesUp, all, expected.isDegraded ? all : "0", "0");
+        Supplier<List<String>> shown = () -> page.texts(".tile b").subList(0, tiles.size());
+        Await.until(() -> "the tiles " + shown.get() + " are " + tiles, Cluster.READY_LIMIT, () -> shown.get()
+                .equals(tiles));
+        assertThat(page.texts("#tables-table [data-label='Under-replicated']")
+                        .get(page.texts("#tables-table tbody th").indexOf(table)))
+                .isEqualTo(ofTable);
+        int replicas = 3 * (expected.data + expected.internal);
+        page.await("all('#cluster-map .cell').length === " + replicas);
+
+        String summary = "3 nodes%s, %d partitions + %d internal, %d replicas"
+                .formatted(expected.absent, expected.data, expected.internal, replicas);
+        String verdict = (expected.isDegraded ? "degraded: " : "healthy: ") + summary;
+        var check = new AtomicReference<String>();
+        // Elections may still be in progress.
+        Await.until(() -> "check prints " + verdict + ", not " + check, Cluster.READY_LIMIT, () -> {
+            check.set(shell.run("check").out());
+            return check.get().startsWith(verdict);
+        });
+        assertThat(check.get().contains("under-replicated: " + all)).isEqualTo(expected.isDegraded);
+        String info = shell.run("info").out();
+        assertThat(info).contains(summary);
+        assertThat(info.contains("under-replicated: 3 + 1 internal")).isEqualTo(expected.isDegraded);
+        assertThat(shell.run("table", "list").out().lines())
+                .anyMatch(line -> line.startsWith(table + " ") && line.endsWith("  " + ofTable));
+        var nodes = shell.run("-o", "json", "node", "list").json();
+        assertThat(expected.nodesUp).startsWith(nodes.at("/counts/nodes_up") + " of 3");
+
+        var node = cluster.node(1);
+        assertThat(expected.nodesUp).startsWith(node.metric("aitta_nodes{state=\"up\"}") + " of 3");
+        Map.of("data", expected.data, "internal", expected.internal).forEach((kind, count) -> {
+            String label = "{kind=\"" + kind + "\"}";
+            assertThat(node.metric("aitta_partitions" + label)).isEqualTo((long) count);
+            assertThat(node.metric("aitta_partitions_under_replicated" + label))
+                    .isEqualTo(expected.isDegraded ? count : 0);
+            assertThat(node.metric("aitta_partitions_without_quorum" + label)).isZero();
+        });
+    }
+
+    @Test
+    void aHundredNodesFitOnAFewScreensWithTheOutliersFirst() throws IOException {
+        var large = LargeCluster.simulate();
+        assertThat(large.topology().partitions()).hasSizeGreaterThanOrEqualTo(1_000);
+        var printer = JsonFormat.printer().preservingProtoFieldNames().includingDefaultValueFields();
+        for (var response : SimulatedResponses.of(large).entrySet()) {
+            page.respond(response.getKey(), new Page.Instead(200, printer.print(response.getValue())));
+        }
+        open();
+        page.await("said('#balance-summary').includes('outliers') && said('#balancer').includes("
+                + Page.quoted(large.balance()) + ")");
+        for (String theme : List.of("light", "dark")) {
+            page.prefer(theme);
+            page.size(1360, 3_400, false);
+            page.screenshot(Path.of("target", "large-" + theme + ".png"));
+            assertThat(tooPale()).isEmpty();
+        }
+        assertThat(page.text("[data-tile='Nodes up'] b")).isEqualTo("99 of 100");
+        assertThat(page.texts(".zone h3")).containsExactly("Zone z0", "Zone z1", "Zone z2");
+        var busiest =
+                Collections.max(large.usage().nodes().entrySet(), Comparator.comparingDouble(node -> node.getValue()
+                        .loadShare()));
+        assertThat(page.texts(".zone tbody th"))
+                .hasSize(18)
+                .contains("n41", "n100", busiest.getKey().value());
+        assertThat(page.texts("#cluster-map .node-name")).hasSize(3).startsWith("n41");
+        assertThat(page.evaluate("document.documentElement.scrollHeight").asInt())
+                .isLessThan(5_000);
+
+        page.evaluate("one('.zone .more').click()");
+        page.evaluate("all('.zone .key').find((node) => node.textContent === 'n10').click()");
+        assertThat(page.texts("#cluster-map .node-name")).startsWith("n10", "n41");
+        assertThat(page.text("#inspector h3")).isEqualTo("Node n10");
+
+        page.evaluate("(one('.zone .more').click(), scrollTo({top: 0, behavior: 'instant'}))");
+        page.prefer("light");
+        page.size(390, 1_900, true);
+        page.await("innerWidth === 390 && document.documentElement.scrollWidth <= 390");
+        page.screenshot(Path.of("target", "large-phone.png"));
+    }
+
     // ---- how it is used ------------------------------------------------------------------------------------------
 
     @Test
@@ -614,6 +744,51 @@ class DashboardIT {
         page.await(
                 "said('[data-for=\"slow-log\"]').includes('only administrators of all tables may see it (it lacks')");
         page.await("one('#connection').dataset.state === 'live'");
+    }
+
+    @Test
+    void aTokenForSomeTablesSeesThemWithOneNoticeAndNoErrors() throws IOException {
+        String admin = Tokens.create();
+        String shop = Tokens.create();
+        var tokens = Files.write(
+                dir.resolve("tokens"),
+                List.of(
+                        TokenFile.line("ops", admin, Grant.parse("admin")),
+                        TokenFile.line("shop", shop, Grant.parse("read-write:orders"))));
+        cluster = stage.cluster(Cluster.Plan.of(1).with("aitta.security.token-file=" + tokens));
+        cluster.authenticateWith(admin);
+        var client = cluster.start().client(CLIENT_LIMIT);
+        client.admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("orders")
+                        .setPartitions(2)
+                        .build());
+        client.table("orders").set("cart:1", "full").await();
+        page.open(pageOf(cluster.node(1)));
+        useToken(admin);
+        page.await("all('#tables-table tbody th').length === 3 && said('#slow-log-summary') !== ''");
+
+        useToken(shop);
+        page.await("said('[data-tile=\"Partitions\"] b') === '2 + 1 internal' && !one('#some-tables').hidden");
+        int before = page.sent().size();
+        assertThat(page.texts("#tables-table tbody th")).containsExactly("orders");
+        look("orders", "");
+        page.await("said('#keys-list .key') === 'cart:1'");
+        page.evaluate("(one('#map-table').value = 'orders', one('#map-table').dispatchEvent(new Event('change')))");
+        page.evaluate("one('#cluster-map .cell').click()");
+        page.await("said('#inspector').includes('active')");
+        assertThat(page.evaluate(
+                                "all('.notice, #attention li').filter((one) => one.checkVisibility()).map((one) => one.id).join()")
+                        .asText())
+                .isEqualTo("some-tables");
+        assertThat(page.evaluate("document.body.innerText").asText()).doesNotContain("_meta", "Slow log");
+        assertThat(page.sent().stream().skip(before))
+                .noneMatch(sent -> sent.url().matches(".*/v1/(info|migrations|top\\b|slow-log).*"));
+        page.screenshot(Path.of("target", "some-tables.png"));
+    }
+
+    private void useToken(String token) {
+        page.evaluate("(one('#token-input').value = '" + token + "', one('#token-form').requestSubmit())");
     }
 
     // ---- lost nodes ----------------------------------------------------------------------------------------------

@@ -39,7 +39,6 @@ import io.aitta.proto.v1.DiskSpace;
 import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.Node;
-import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RecordBackupRequest;
@@ -158,8 +157,7 @@ final class CheckRules {
 
         Set<NodeId> up() {
             return nodes.stream()
-                    .filter(node -> node.getState() == NodeState.NODE_STATE_UP
-                            || node.getState() == NodeState.NODE_STATE_DRAINING)
+                    .filter(Counts::isUp)
                     .map(node -> new NodeId(node.getId()))
                     .collect(Collectors.toSet());
         }
@@ -670,9 +668,7 @@ final class CheckRules {
             default -> {}
         }
         long voters = primaries + countReplicas(partition, Role.ROLE_SECONDARY);
-        // A single-node cluster is healthy with one replica: its tables want more only in case the cluster grows. The
-        // missing voters are reported as soon as a second node is joining.
-        if (voters < partition.getReplicasWanted() && cluster.nodes().size() > 1) {
+        if (Counts.areTooFew(voters, partition, cluster.nodes().size())) {
             about(
                     CHECK_VERDICT_DEGRADED,
                     partition,

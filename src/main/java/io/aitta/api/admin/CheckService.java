@@ -13,7 +13,6 @@ import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeVitals;
-import io.aitta.proto.v1.Partition;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
@@ -135,6 +134,7 @@ record CheckService(
                         .thenComparing(CheckFinding::getTable)
                         .thenComparing(CheckFinding::getPartition))
                 .toList();
+        var counts = Counts.of(cluster.nodes(), cluster.partitions());
         var message = CheckClusterResponse.newBuilder()
                 .setVerdict(
                         sorted.isEmpty()
@@ -142,9 +142,8 @@ record CheckService(
                                 : sorted.get(0).getSeverity())
                 .setEpoch(cluster.topology().epoch().value())
                 .setPartitions(cluster.partitions().size())
-                .setReplicas(cluster.partitions().stream()
-                        .mapToInt(Partition::getReplicasCount)
-                        .sum())
+                .setReplicas(counts.getTotal().getReplicas())
+                .setCounts(counts)
                 .addAllAbsentZones(new RegionChecks(cluster).absentZones())
                 .addAllFindings(sorted.subList(0, Math.min(MAX_FINDINGS, sorted.size())))
                 .setFindingsLeftOut(Math.max(0, sorted.size() - MAX_FINDINGS));

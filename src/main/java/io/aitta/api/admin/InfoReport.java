@@ -7,15 +7,15 @@ import io.aitta.platform.metrics.TrafficHistory;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.TableTraffic;
+import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.LoadSample;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
-import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
-import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableCounts;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
 import java.util.ArrayList;
@@ -45,8 +45,10 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         return onlyTable.isEmpty() || onlyTable.equals(table);
     }
 
-    TableStatus table(Table table) {
+    TableStatus table(Table table, ClusterCounts counts) {
         String name = table.getName();
+        var withoutPrimary = counts.getTablesOrDefault(name, TableCounts.getDefaultInstance())
+                .getWithoutPrimary();
         var status = TableStatus.newBuilder()
                 .setTable(name)
                 .setPartitions(table.getPartitions())
@@ -58,17 +60,12 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
                         .filter(onNode -> onNode.getTable().equals(name))
                         .mapToLong(TableStatus::getStoreBytes)
                         .sum());
-        var own = partitions.stream()
+        var replicas = partitions.stream()
                 .filter(partition -> partition.getTable().equals(name))
-                .toList();
-        status.setWithoutPrimary((int) own.stream()
-                .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
-                .count());
-        var replicas = own.stream()
                 .flatMap(partition -> partition.getReplicasList().stream())
-                .map(Replica::getState)
                 .toList();
-        return status.setReplicasDown(down(replicas))
+        return status.setWithoutPrimary(withoutPrimary.getData() + withoutPrimary.getInternal())
+                .setReplicasDown(down(replicas))
                 .setMaxLag(maxLag(replicas))
                 .build();
     }
@@ -88,17 +85,16 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
                 .flatMap(partition -> partition.getReplicasList().stream())
                 .filter(replica -> replica.getNode().equals(node.getId()))
                 .toList();
-        var health = held.stream().map(Replica::getState).toList();
         return status.setNode(node.getId())
                 .setState(node.getState())
                 .setRelease(node.getRelease())
                 .setPrimaries(count(held, Role.ROLE_PRIMARY))
                 .setSecondaries(count(held, Role.ROLE_SECONDARY))
                 .setLearners(count(held, Role.ROLE_LEARNER))
-                .setReplicasDown(down(health))
-                .setMaxLag(maxLag(health))
-                .setMaxLearnerLagMillis(health.stream()
-                        .mapToLong(ReplicaState::getLagMillis)
+                .setReplicasDown(down(held))
+                .setMaxLag(maxLag(held))
+                .setMaxLearnerLagMillis(held.stream()
+                        .mapToLong(replica -> replica.getState().getLagMillis())
                         .max()
                         .orElse(0))
                 .build();
@@ -108,14 +104,15 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         return (int) held.stream().filter(replica -> replica.getRole() == role).count();
     }
 
-    private static int down(Collection<ReplicaState> replicas) {
-        return (int) replicas.stream()
-                .filter(state -> !state.getKnown() || state.getFailed())
-                .count();
+    private static int down(List<Replica> replicas) {
+        return (int) replicas.stream().filter(Counts::isDown).count();
     }
 
-    private static long maxLag(Collection<ReplicaState> replicas) {
-        return replicas.stream().mapToLong(ReplicaState::getLag).max().orElse(0);
+    private static long maxLag(List<Replica> replicas) {
+        return replicas.stream()
+                .mapToLong(replica -> replica.getState().getLag())
+                .max()
+                .orElse(0);
     }
 
     /**

@@ -70,11 +70,13 @@ record InfoService(
                     var reported = Maps.filterKeys(reports.nodes(), loads::containsKey);
                     var report =
                             new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), loads);
+                    var counts = Counts.of(nodes(""), report.partitions());
                     var response = GetInfoResponse.newBuilder()
                             .setEpoch(topology.epoch().value())
                             .setClusterVersion(topology.knownClusterVersion())
                             .setWallTimeMillis(System.currentTimeMillis())
-                            .setTraffic(report.traffic());
+                            .setTraffic(report.traffic())
+                            .setCounts(counts);
                     topology.lastBackup().ifPresent(response::setLastBackup);
                     MinorityView.of(
                                     topology,
@@ -85,7 +87,7 @@ record InfoService(
                             .filter(table -> request.getTable().isEmpty()
                                     || request.getTable().equals(table.getName()))
                             .forEach(table -> {
-                                var status = response.addTablesBuilder().mergeFrom(report.table(table));
+                                var status = response.addTablesBuilder().mergeFrom(report.table(table, counts));
                                 if (table.hasCoordinator()) {
                                     status.setCrossPartition(
                                             CrossPartitionReports.combined(table.getName(), reported.values()));

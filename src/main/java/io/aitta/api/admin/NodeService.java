@@ -49,6 +49,7 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                 .setEpoch(now.getEpoch())
                 .addAllNodes(now.getNodesList())
                 .addAllNodes(removedNodes(view.current(), now))
+                .setCounts(Counts.of(now))
                 .setMinorityWarning(
                         MinorityView.of(view.current(), live.health().up()::contains)
                                 .map(MinorityView::warning)

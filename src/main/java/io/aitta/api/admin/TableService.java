@@ -159,15 +159,19 @@ record TableService(
                 .setEpoch(now.getEpoch())
                 .addAllTables(now.getTablesList())
                 .addAllLoads(loads)
+                .setCounts(Counts.of(now))
                 .build());
     }
 
     CompletionStage<DescribeTableResponse> describeTable(DescribeTableRequest request) {
         Topology now = messages.current();
+        Table table = table(now, request.getName());
+        var partitions = partitions(now, request.getName());
         return CompletableFuture.completedFuture(DescribeTableResponse.newBuilder()
                 .setEpoch(now.getEpoch())
-                .setTable(table(now, request.getName()))
-                .addAllPartitions(partitions(now, request.getName()))
+                .setTable(table)
+                .addAllPartitions(partitions)
+                .setCounts(Counts.of(now.getNodesList(), List.of(table), partitions))
                 .build());
     }
 

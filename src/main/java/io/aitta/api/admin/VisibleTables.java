@@ -21,10 +21,12 @@ record VisibleTables(Principal caller) {
         return caller.keys(Role.READ_ONLY, "*").isAll();
     }
 
+    private boolean isVisible(String table) {
+        return !caller.keys(Role.READ_ONLY, table).isEmpty();
+    }
+
     private List<Table> among(List<Table> tables) {
-        return tables.stream()
-                .filter(table -> !caller.keys(Role.READ_ONLY, table.getName()).isEmpty())
-                .toList();
+        return tables.stream().filter(table -> isVisible(table.getName())).toList();
     }
 
     /** The message of a fault may have the path of a replica's file. */
@@ -62,6 +64,7 @@ record VisibleTables(Principal caller) {
                         .addAllTables(among(list.getTablesList()))
                         .clearLoads()
                         .addAllLoads(among(list.getLoadsList()))
+                        .setCounts(Counts.only(list.getCounts(), this::isVisible))
                         .build();
     }
 
@@ -71,6 +74,7 @@ record VisibleTables(Principal caller) {
                 : list.toBuilder()
                         .clearNodes()
                         .addAllNodes(withoutFaultMessages(list.getNodesList()))
+                        .setCounts(Counts.only(list.getCounts(), this::isVisible))
                         .build();
     }
 

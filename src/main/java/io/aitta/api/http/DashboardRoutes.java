@@ -41,6 +41,7 @@ public final class DashboardRoutes {
             "theme.js",
             "app.js",
             "api.js",
+            "balance.js",
             "chart.js",
             "disk.js",
             "dom.js",

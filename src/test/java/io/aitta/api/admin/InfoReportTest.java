@@ -96,7 +96,7 @@ class InfoReportTest {
     @Test
     void aTableIsReportedWithItsProblems() {
         var table = new InfoReport("", partitions, Map.of(N1, statistics(10, 1, 1, 0), N2, statistics(10, 1, 1, 0)))
-                .table(USERS);
+                .table(USERS, Counts.of(List.of(), partitions));
         assertThat(table.getStoreBytes()).isEqualTo(200);
         assertThat(table.getWithoutPrimary()).isOne();
         assertThat(table.getUnderReplicated()).isOne();

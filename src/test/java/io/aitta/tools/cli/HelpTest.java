@@ -113,7 +113,10 @@ class HelpTest {
     @Test
     void listsTheFieldsOfAResponseAndOfTheTypesInIt() {
         assertThat(new Shell("127.0.0.1:1").run("node", "list", "--help").out())
-                .contains("\nJSON: ListNodesResponse, ", "  epoch, nodes:[Node], minority_warning\n", "NODE_STATE_UP");
+                .contains(
+                        "\nJSON: ListNodesResponse, ",
+                        "  epoch, nodes:[Node], minority_warning, counts:ClusterCounts\n",
+                        "NODE_STATE_UP");
     }
 
     @Test

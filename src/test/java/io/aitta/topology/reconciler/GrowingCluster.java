@@ -57,6 +57,8 @@ final class GrowingCluster {
 
     boolean hasIdleCores;
     Topology topology;
+    /** The last decision of the reconciler. */
+    Reconciler.Actions actions;
     /** The real time that each decision of the reconciler took. */
     final List<Long> decisionMillis = new ArrayList<>();
 
@@ -208,7 +210,7 @@ final class GrowingCluster {
         var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling)
                 .withNodes(nodeUsages);
         long begin = System.nanoTime();
-        var actions = reconciler.decide(topology, up(), Set.of(), reported.apply(usage), reports, now, 0);
+        actions = reconciler.decide(topology, up(), Set.of(), reported.apply(usage), reports, now, 0);
         decisionMillis.add((System.nanoTime() - begin) / 1_000_000);
         apply(actions.writes());
     }

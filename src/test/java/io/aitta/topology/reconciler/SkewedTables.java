@@ -211,7 +211,7 @@ final class SkewedTables {
     }
 
     /** As on real nodes, the load of a partition is unknown just after a split or a change of its primary. */
-    private ClusterUsage usage() {
+    ClusterUsage usage() {
         Topology previous = measured;
         measured = cluster.topology;
         var nodes = new HashMap<NodeId, NodeUsage>();

@@ -1,6 +1,7 @@
 package io.aitta.tools.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.api.admin.Counts;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
@@ -11,6 +12,7 @@ import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.ComparisonResult;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.PartitionCount;
 import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.proto.v1.Table;
 import io.aitta.tools.cli.command.CliCommand;
@@ -151,9 +153,15 @@ final class CheckCommand extends CliCommand {
     }
 
     private static String text(CheckClusterResponse check) {
-        var text = new StringBuilder(Text.label(check.getVerdict()) + ": " + check.getNodesCount() + " nodes, "
-                + check.getPartitions() + " partitions, " + check.getReplicas() + " replicas, epoch "
-                + check.getEpoch() + "\n");
+        // Release 0.5.0 sends no counts.
+        String size =
+                check.hasCounts() ? CountsReport.summary(check.getCounts()) : Text.count(check.getNodesCount(), "node");
+        var text =
+                new StringBuilder(Text.label(check.getVerdict()) + ": " + size + ", epoch " + check.getEpoch() + "\n");
+        String trouble = CountsReport.trouble(check.getCounts().getTotal());
+        if (!trouble.isEmpty() && !isFromMinority(check)) {
+            text.append(trouble).append('\n');
+        }
         if (check.getFindingsCount() > 0) {
             text.append(new TextTable<CheckFinding>()
                     .column("SEVERITY", CheckCommand::severity)
@@ -174,7 +182,9 @@ final class CheckCommand extends CliCommand {
     // ---- replicas compared --------------------------------------------------------------------------------------
 
     private static String deepText(List<Comparison> compared) {
-        var text = new StringBuilder("compared the replicas of " + compared.size() + " partitions: "
+        var all = PartitionCount.newBuilder();
+        compared.forEach(one -> Counts.add(all, Counts.one(one.table(), one.partition())));
+        var text = new StringBuilder("compared the replicas of " + CountsReport.partitions(all.build()) + ": "
                 + count(compared, ComparisonResult.COMPARISON_RESULT_EQUAL) + " equal, "
                 + count(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT) + " different, "
                 + count(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED) + " not compared\n");

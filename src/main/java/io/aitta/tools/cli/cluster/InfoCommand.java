@@ -73,7 +73,7 @@ final class InfoCommand extends AdminCliCommand {
                 .column("SIZE", table -> ByteSizes.approximate(table.getStoreBytes()))
                 .column("PARTITIONS", TableStatus::getPartitions)
                 .column("MAX LAG", TableStatus::getMaxLag)
-                .column("TROUBLE", table -> info.getMinorityWarning().isEmpty() ? trouble(table) : "unknown")
+                .column("TROUBLE", table -> trouble(info, table))
                 .of(info.getTablesList());
         String nodes = new TextTable<NodeStatus>()
                 .column("NODE", NodeStatus::getNode)
@@ -148,7 +148,8 @@ final class InfoCommand extends AdminCliCommand {
                 info.getNodesList().stream().filter(NodeStatus::getResponded).count();
         return "epoch " + info.getEpoch() + ", " + responded + " of " + info.getNodesCount() + " nodes responded, "
                 + rate(all.getReadsPerSecond()) + " reads/s, " + rate(all.getWritesPerSecond()) + " writes/s, "
-                + rate(all.getFailuresPerSecond()) + " failed/s, cluster version " + info.getClusterVersion();
+                + rate(all.getFailuresPerSecond()) + " failed/s, cluster version " + info.getClusterVersion()
+                + (info.hasCounts() ? "\n" + CountsReport.summary(info.getCounts()) : "");
     }
 
     private static String memory(long residentBytes) {
@@ -159,18 +160,10 @@ final class InfoCommand extends AdminCliCommand {
         return ByteSizes.approximate(node.getDiskFreeBytes()) + " of " + ByteSizes.approximate(node.getDiskBytes());
     }
 
-    private static String trouble(TableStatus table) {
-        var text = new StringBuilder();
-        add(text, table.getWithoutPrimary(), "without primary");
-        add(text, table.getUnderReplicated(), "with too few voters");
-        add(text, table.getReplicasDown(), "replicas down");
-        return text.toString();
-    }
-
-    private static void add(StringBuilder text, int count, String what) {
-        if (count > 0) {
-            text.append(text.isEmpty() ? "" : ", ").append(count).append(' ').append(what);
-        }
+    private static String trouble(GetInfoResponse info, TableStatus table) {
+        // Release 0.5.0 sends no counts.
+        var counts = info.getCounts().getTablesMap().get(table.getTable());
+        return counts != null && info.getMinorityWarning().isEmpty() ? CountsReport.trouble(counts) : "unknown";
     }
 
     private static String rate(double perSecond) {

@@ -218,7 +218,7 @@ final class TableCommand extends CommandGroup {
             return follow.print(
                     this,
                     () -> admin().listTables(ListTablesRequest.getDefaultInstance()),
-                    response -> TopologyReport.tables(response.getTablesList()));
+                    response -> TopologyReport.tables(response.getTablesList(), response.getCounts()));
         }
     }
 
@@ -232,7 +232,7 @@ final class TableCommand extends CommandGroup {
         int execute() {
             return print(
                     describeTable(table),
-                    response -> TopologyReport.tables(List.of(response.getTable())) + "\n"
+                    response -> TopologyReport.tables(List.of(response.getTable()), response.getCounts()) + "\n"
                             + TopologyReport.partitions(TopologyReport.merged(
                                     response.getPartitionsList(),
                                     TopologyReport.coordinators(List.of(response.getTable())))));

@@ -1,5 +1,6 @@
 package io.aitta.tools.cli.cluster;
 
+import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -96,7 +97,8 @@ final class TopologyCommands {
                 text.append('\n').append(TopologyReport.nodes(changes.getNodesList()));
             }
             if (changes.getTablesCount() > 0) {
-                text.append('\n').append(TopologyReport.tables(changes.getTablesList()));
+                text.append('\n')
+                        .append(TopologyReport.tables(changes.getTablesList(), ClusterCounts.getDefaultInstance()));
             }
             if (changes.getPartitionsCount() > 0) {
                 text.append('\n').append(TopologyReport.partitions(changes.getPartitionsList()));

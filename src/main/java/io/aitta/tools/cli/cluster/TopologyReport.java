@@ -2,7 +2,9 @@ package io.aitta.tools.cli.cluster;
 
 import static io.aitta.tools.cli.text.Text.orDash;
 
+import io.aitta.api.admin.Counts;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
@@ -88,7 +90,8 @@ final class TopologyReport {
         return drains ? ("draining " + target).strip() : target;
     }
 
-    static String tables(List<Table> tables) {
+    /** @param counts empty if they are unknown: for a past epoch, and from release 0.5.0 */
+    static String tables(List<Table> tables, ClusterCounts counts) {
         return new TextTable<Table>()
                         .column("TABLE", Table::getName)
                         .column("SPLITS", table -> table.getSharded() ? "auto" : "manual")
@@ -99,7 +102,12 @@ final class TopologyReport {
                         .column("MAX VALUE", table -> maxValue(table.getOptions()))
                         .column("CREATED", Table::getCreatedEpoch)
                         .column("LEARNERS", TopologyReport::learners)
-                        .column("SHORT", Table::getUnderReplicated)
+                        .column(
+                                "UNDER-REPLICATED",
+                                table -> counts.containsTables(table.getName())
+                                        ? CountsReport.number(counts.getTablesOrThrow(table.getName())
+                                                .getUnderReplicated())
+                                        : "")
                         .of(tables)
                 + tables.stream()
                         .filter(Table::hasMerge)
@@ -161,14 +169,15 @@ final class TopologyReport {
     }
 
     static String topology(Topology topology) {
-        long up = topology.getNodesList().stream()
-                .map(Node::getState)
-                .filter(state -> state == NodeState.NODE_STATE_UP || state == NodeState.NODE_STATE_DRAINING)
-                .count();
+        // The nodes of a past epoch have no state.
+        boolean isPast =
+                topology.getNodesList().stream().anyMatch(node -> node.getState() == NodeState.NODE_STATE_UNSPECIFIED);
+        var counts = isPast ? ClusterCounts.getDefaultInstance() : Counts.of(topology);
         return "epoch " + topology.getEpoch() + ", cluster " + orDash(topology.getClusterId()) + ", orchestrator on "
-                + orDash(topology.getOrchestratorNode()) + ", " + up + " of " + topology.getNodesCount() + " nodes up"
+                + orDash(topology.getOrchestratorNode()) + ", " + counts.getNodesUp() + " of "
+                + topology.getNodesCount() + " nodes up"
                 + (topology.getBalancingPaused() ? ", balancing paused" : "") + "\n\n"
-                + nodes(topology.getNodesList()) + "\n" + tables(topology.getTablesList()) + "\n"
+                + nodes(topology.getNodesList()) + "\n" + tables(topology.getTablesList(), counts) + "\n"
                 + partitions(merged(topology.getPartitionsList(), coordinators(topology.getTablesList())));
     }
 
@@ -332,7 +341,10 @@ final class TopologyReport {
 
     private static String load(NodeLoad load) {
         String rates = String.format(
-                Locale.ROOT, "%,.0f writes/s, %,.0f reads/s", load.getWritesPerSecond(), load.getReadsPerSecond());
+                Locale.ROOT,
+                "%,.0f operations/s, %,.0f keys read/s",
+                load.getWritesPerSecond(),
+                load.getReadsPerSecond());
         String sizes = ByteSizes.approximate(load.getStoreBytes()) + " store, "
                 + ByteSizes.approximate(load.getJournalBytes()) + " binlogs";
         return line("load", rates)

@@ -44,7 +44,7 @@ import picocli.CommandLine.Command;
         footerHeading =
                 """
         JSON: {"healthy","epoch","partitions","problems":[..],"absent_zones":[..]};
-              partitions: how many were checked; problems: sentences, as of the last check
+              partitions: with the internal ones; problems: sentences, as of the last check
         """,
         footer = {
             "  aitta wait-healthy",
@@ -90,7 +90,11 @@ final class WaitHealthyCommand extends CliCommand {
     }
 
     private String success() {
-        String checked = last.getPartitions() + " partitions, epoch " + last.getEpoch() + "\n";
+        // Release 0.5.0 sends no counts.
+        String size = last.hasCounts()
+                ? CountsReport.partitions(last.getCounts().getTotal().getPartitions()) + ", "
+                : "";
+        String checked = size + "epoch " + last.getEpoch() + "\n";
         return last.getAbsentZonesCount() == 0
                 ? "healthy: " + checked
                 : "any one node can be stopped, but " + String.join(" and ", last.getAbsentZonesList())

@@ -10,6 +10,7 @@ import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.ComparisonResult;
@@ -17,8 +18,10 @@ import io.aitta.proto.v1.DiskSpace;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.NodeVitals;
+import io.aitta.proto.v1.PartitionCount;
 import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableCounts;
 import io.aitta.tools.cli.Shell;
 import io.grpc.Context;
 import java.util.ArrayList;
@@ -36,6 +39,12 @@ class CheckCommandTest extends SingleNodeFixture {
             .setEpoch(50)
             .setPartitions(2)
             .setReplicas(6)
+            .setCounts(ClusterCounts.newBuilder()
+                    .setNodes(1)
+                    .setTotal(TableCounts.newBuilder()
+                            .setPartitions(
+                                    PartitionCount.newBuilder().setData(1).setInternal(1))
+                            .setReplicas(6)))
             .addNodes(NodeVitals.newBuilder()
                     .setNode("n1")
                     .setResponded(true)
@@ -54,10 +63,16 @@ class CheckCommandTest extends SingleNodeFixture {
     private final Shell shell = new Shell(proxy.endpoints());
 
     @Test
+    void aNodeOfThePreviousReleaseCausesNoWrongCounts() {
+        proxy.stub(CheckClusterRequest.class, HEALTHY.toBuilder().clearCounts().build());
+        shell.run("check").prints("healthy: 1 node, epoch 50\n");
+    }
+
+    @Test
     void aHealthyClusterPrintsOneLineAndExitsWithZero() throws Exception {
         proxy.stub(CheckClusterRequest.class, HEALTHY);
         var result = shell.run("check");
-        result.prints("healthy: 1 nodes, 2 partitions, 6 replicas, epoch 50\n");
+        result.prints("healthy: 1 node, 1 partition + 1 internal, 6 replicas, epoch 50\n");
         assertThat(result.status()).isZero();
         assertThat(shell.run("-o", "json", "check").out())
                 .isEqualTo(
@@ -68,7 +83,8 @@ class CheckCommandTest extends SingleNodeFixture {
                         "disks":[{"path":"/data","free_bytes":"5","total_bytes":"10","reserve_bytes":"0","full":false}],\
                         "release":"","certificates":[],"heap_live_bytes":"0","heap_max_bytes":"0","fenced":false,\
                         "long_gc_pause_millis":"0"}],\
-                        "absent_zones":[]}
+                        "absent_zones":[],"counts":{"nodes":1,"nodes_up":0,"nodes_down":0,"nodes_in_maintenance":0,\
+                        "total":{"partitions":{"data":1,"internal":1},"replicas":6,"replicas_down":0},"tables":{}}}
                         """);
     }
 
@@ -109,7 +125,7 @@ class CheckCommandTest extends SingleNodeFixture {
         assertThat(result.out())
                 .isEqualTo(
                         """
-                critical: 1 nodes, 2 partitions, 6 replicas, epoch 50
+                critical: 1 node, 1 partition + 1 internal, 6 replicas, epoch 50
                 SEVERITY  CHECK      WHAT
                 critical  partition  users/0 has no primary
                 note      move       balancing is paused
@@ -127,7 +143,7 @@ class CheckCommandTest extends SingleNodeFixture {
         table.execute("MSET", "a", "1", "b", "2").await();
 
         assertThat(shell.run("-t", table.name(), "check", "--deep").out())
-                .contains("3 partitions: 3 equal, 0 different, 0 not compared");
+                .contains("2 partitions + 1 internal: 3 equal, 0 different, 0 not compared");
     }
 
     @Test
@@ -154,7 +170,7 @@ class CheckCommandTest extends SingleNodeFixture {
         assertThat(result.out())
                 .isEqualTo(
                         """
-                healthy: 1 nodes, 2 partitions, 6 replicas, epoch 50
+                healthy: 1 node, 1 partition + 1 internal, 6 replicas, epoch 50
                 compared the replicas of 2 partitions: 1 equal, 1 different, 0 not compared
                 users/1 on node n2 differs at log index 77: its values differ
                 users/1 on node n3 was not compared: its node is down
@@ -205,7 +221,7 @@ class CheckCommandTest extends SingleNodeFixture {
             return compared(0);
         });
         var result = shell.withInput("check --deep\n").run("--timeout", "10m", "repl");
-        assertThat(result.out()).contains("2 partitions: 2 equal");
+        assertThat(result.out()).contains("1 partition + 1 internal: 2 equal");
         assertThat(minutes.get()).isPositive();
     }
 

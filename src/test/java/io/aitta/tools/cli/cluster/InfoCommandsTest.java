@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.common.HeapShare;
+import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
@@ -13,8 +14,10 @@ import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeStatus;
+import io.aitta.proto.v1.PartitionCount;
 import io.aitta.proto.v1.ProcessUsage;
 import io.aitta.proto.v1.SlowRequest;
+import io.aitta.proto.v1.TableCounts;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
 import io.aitta.proto.v1.WriteStages;
@@ -39,11 +42,22 @@ class InfoCommandsTest extends SingleNodeFixture {
     private final Shell shell = new Shell(proxy.endpoints());
 
     private void respondInfo() {
+        var users = TableCounts.newBuilder()
+                .setPartitions(PartitionCount.newBuilder().setData(16).setInternal(1))
+                .setUnderReplicated(PartitionCount.newBuilder().setData(2))
+                .setReplicas(34)
+                .setReplicasDown(1)
+                .build();
         proxy.stub(
                 GetInfoRequest.class,
                 GetInfoResponse.newBuilder()
                         .setEpoch(9)
                         .setClusterVersion(1)
+                        .setCounts(ClusterCounts.newBuilder()
+                                .setNodes(2)
+                                .setNodesDown(1)
+                                .setTotal(users)
+                                .putTables("users", users))
                         .setTraffic(TRAFFIC)
                         .addTables(TableStatus.newBuilder()
                                 .setTable("users")
@@ -92,9 +106,10 @@ class InfoCommandsTest extends SingleNodeFixture {
                 .prints(
                         """
                         epoch 9, 1 of 2 nodes responded, 1234 reads/s, 2.3 writes/s, 0 failed/s, cluster version 1
+                        2 nodes (1 down), 16 partitions + 1 internal, 34 replicas
 
                         TABLE  READS/S  P50 P99 MS  WRITES/S  P50 P99 MS  FAILED/S  SIZE     PARTITIONS  MAX LAG  TROUBLE
-                        users     1234  0.4 3.2     2.3       -                  0  3.0 MiB          16        7  2 with too few voters, 1 replicas down
+                        users     1234  0.4 3.2     2.3       -                  0  3.0 MiB          16        7  under-replicated: 2, replicas down: 1
 
                         NODE  STATE  READS/S  WRITES/S  FAILED/S  KEYS READ/S  OPS/S  CPU    LOAD  FULL  MEMORY   STORE    BINLOGS  DISK FREE           FSYNC MS  PRIMARIES  REPLICAS  MAX LAG  UP FOR  RELEASE
                         n1    up     1234     2.3       0         0            0      125 %  62 %  30 %  1.5 GiB  2.0 MiB  512 B    4.0 GiB of 8.0 GiB  41                6        16  0        1m1s    0.1.0

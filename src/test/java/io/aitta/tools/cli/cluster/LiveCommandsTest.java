@@ -169,7 +169,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                 nodes     192.168.100.101:7401
                 http      192.168.100.101:7402
                 replicas  16 primaries, 32 secondaries, 0 learners
-                load      1,234 writes/s, 0 reads/s
+                load      1,234 operations/s, 0 keys read/s
                 on disk   4.7 GiB store, 12.1 KiB binlogs
                 up for    1d1h1m1s
 
@@ -543,7 +543,7 @@ class LiveCommandsTest extends SingleNodeFixture {
 
     @Test
     void aHealthyClusterIsNotWaitedFor() {
-        shell.run("wait-healthy").prints("healthy: 2 partitions, epoch " + epoch() + "\n");
+        shell.run("wait-healthy").prints("healthy: 1 partition + 1 internal, epoch " + epoch() + "\n");
     }
 
     @Test

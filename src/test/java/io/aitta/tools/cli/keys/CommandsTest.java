@@ -183,18 +183,18 @@ class CommandsTest extends SingleNodeFixture {
                 shell.run("table", "list"),
                 0,
                 """
-                TABLE    SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
-                _meta    manual           1         1  never  strong  -                0  -             0
-                default  manual           1         1  never  strong  -          %7d  -             0
-                t        auto             2         1  never  strong  -          %7d  -             0
+                TABLE    SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  UNDER-REPLICATED
+                _meta    manual           1         1  never  strong  -                0  -                        0
+                default  manual           1         1  never  strong  -          %7d  -                        0
+                t        auto             2         1  never  strong  -          %7d  -                        0
                 """
                         .formatted(createdEpoch("default"), epoch));
         expect(
                 shell.run("table", "describe", "t"),
                 0,
                 """
-                TABLE  SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
-                t      auto             2         1  never  strong  -          %7d  -             0
+                TABLE  SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  UNDER-REPLICATED
+                t      auto             2         1  never  strong  -          %7d  -                        0
 
                 TABLE  PARTITION    SLOTS       TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
                 t      0            0-8191         1  n1       -            -         -

@@ -27,6 +27,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
+import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.platform.health.Fault;
 import io.aitta.proto.record.v1.NodeReport;

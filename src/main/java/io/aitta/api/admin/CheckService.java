@@ -3,6 +3,7 @@ package io.aitta.api.admin;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
+import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.platform.health.Fault;

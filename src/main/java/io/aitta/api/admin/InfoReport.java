@@ -2,6 +2,7 @@ package io.aitta.api.admin;
 
 import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
+import io.aitta.common.counts.Counts;
 import io.aitta.platform.metrics.Latency;
 import io.aitta.platform.metrics.TrafficHistory;
 import io.aitta.proto.record.v1.LoadReport;

@@ -5,6 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
+import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.CrossPartitionReports;
 import io.aitta.platform.metrics.EventLog;

@@ -5,6 +5,7 @@ import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.common.Names;
 import io.aitta.common.NodeId;
+import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;

@@ -7,6 +7,7 @@ import io.aitta.api.TableNames;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
+import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.SplitVeto;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.CrossPartitionReports;

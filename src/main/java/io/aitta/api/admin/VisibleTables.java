@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import io.aitta.common.counts.Counts;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.GetInfoResponse;

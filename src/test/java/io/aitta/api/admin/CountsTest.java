@@ -8,6 +8,7 @@ import static io.aitta.proto.v1.NodeState.NODE_STATE_UP;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
+import io.aitta.common.counts.Counts;
 import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.Node;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.counts.Counts;
 import io.aitta.platform.metrics.Latency;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeSample;

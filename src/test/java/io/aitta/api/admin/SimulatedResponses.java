@@ -2,6 +2,7 @@ package io.aitta.api.admin;
 
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
+import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.proto.v1.GetInfoResponse;

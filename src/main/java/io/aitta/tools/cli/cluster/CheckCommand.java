@@ -1,8 +1,8 @@
 package io.aitta.tools.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.aitta.api.admin.Counts;
 import io.aitta.common.PartitionId;
+import io.aitta.common.counts.Counts;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;

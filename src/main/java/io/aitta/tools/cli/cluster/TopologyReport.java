@@ -2,8 +2,8 @@ package io.aitta.tools.cli.cluster;
 
 import static io.aitta.tools.cli.text.Text.orDash;
 
-import io.aitta.api.admin.Counts;
 import io.aitta.common.PartitionId;
+import io.aitta.common.counts.Counts;
 import io.aitta.proto.v1.ClusterCounts;
 import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;

@@ -1,4 +1,4 @@
-package io.aitta.api.admin;
+package io.aitta.common.counts;
 
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ClusterCounts;
@@ -53,14 +53,14 @@ public final class Counts {
     }
 
     /** @param partitions without the coordinators, which the tables have */
-    static ClusterCounts of(List<Node> nodes, List<Table> tables, List<Partition> partitions) {
+    public static ClusterCounts of(List<Node> nodes, List<Table> tables, List<Partition> partitions) {
         var all = new ArrayList<>(partitions);
         tables.stream().filter(Table::hasCoordinator).forEach(table -> all.add(table.getCoordinator()));
         return of(nodes, all);
     }
 
     /** @param partitions with the coordinators, and with or without their live state */
-    static ClusterCounts of(List<Node> nodes, List<Partition> partitions) {
+    public static ClusterCounts of(List<Node> nodes, List<Partition> partitions) {
         var counter = new Counts(nodes);
         var tables = new TreeMap<String, TableCounts.Builder>();
         for (Partition partition : partitions) {
@@ -71,7 +71,7 @@ public final class Counts {
     }
 
     /** Returns the counts of some tables, and their total. */
-    static ClusterCounts only(ClusterCounts all, Predicate<String> isWanted) {
+    public static ClusterCounts only(ClusterCounts all, Predicate<String> isWanted) {
         var some = all.toBuilder().clearTables().clearTotal();
         var total = some.getTotalBuilder();
         for (Map.Entry<String, TableCounts> entry : all.getTablesMap().entrySet()) {
@@ -89,12 +89,12 @@ public final class Counts {
         return some.build();
     }
 
-    static boolean isUp(Node node) {
+    public static boolean isUp(Node node) {
         return node.getState() == NodeState.NODE_STATE_UP || node.getState() == NodeState.NODE_STATE_DRAINING;
     }
 
     /** Whether the replica has failed, or has not reported. False if nobody has asked for its state. */
-    static boolean isDown(Replica replica) {
+    public static boolean isDown(Replica replica) {
         return replica.hasState()
                 && (!replica.getState().getKnown() || replica.getState().getFailed());
     }
@@ -103,7 +103,7 @@ public final class Counts {
      * Whether this many voters are too few. The tables of a single node want more replicas only in case the cluster
      * grows, so their voters are missing as soon as a second node is joining.
      */
-    static boolean areTooFew(long voters, Partition partition, int nodes) {
+    public static boolean areTooFew(long voters, Partition partition, int nodes) {
         return nodes > 1 && voters < partition.getReplicasWanted();
     }
 

@@ -8,7 +8,10 @@ import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.ChangeUserResponse;
 import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.ListUsersResponse;
 import io.aitta.proto.v1.RevokeUserRequest;
+import io.aitta.proto.v1.User;
 import io.aitta.tools.cli.Shell;
 import io.grpc.Status;
 import org.junit.jupiter.api.Test;
@@ -66,6 +69,25 @@ class UserCommandTest extends SingleNodeFixture {
         assertThat(proxy.requests(RevokeUserRequest.class))
                 .extracting(RevokeUserRequest::getIfExists)
                 .containsExactly(false, false, true);
+    }
+
+    @Test
+    void canSaysYesOrNamesTheMissingGrant() {
+        var cart = User.newBuilder()
+                .setName("cart")
+                .addGrants("read-write:orders/cart:,logs")
+                .setNoFlush(true);
+        proxy.stub(
+                ListUsersRequest.class,
+                ListUsersResponse.newBuilder().addUsers(cart).build());
+
+        proxied.run("user", "can", "cart", "write", "orders", "cart:42").prints("yes\n");
+        proxied.run("user", "can", "cart", "read", "orders", "user:7")
+                .prints(1, "no: the user 'cart' lacks the grant 'read-only:orders/user:'\n");
+        assertThat(proxied.run("user", "can", "cart", "flush", "logs").out())
+                .startsWith("no: ")
+                .contains("--flush");
+        proxied.run("user", "can", "nobody", "admin").fails(2, "see 'aitta user list'\n");
     }
 
     @Test

@@ -71,7 +71,7 @@ class ForgedBackupPropertyTest {
                 attacks.add(attack(files, own, any(twins, random), random));
             }
             var options = options(own, random);
-            restored += restore(own, files, keys, options, attacks + " with " + options)
+            restored += restore(ownerOf(files, own, twins.get(0)), files, keys, options, attacks + " with " + options)
                             .equals(BEFORE)
                     ? 0
                     : 1;
@@ -79,6 +79,29 @@ class ForgedBackupPropertyTest {
         if (Seeds.isRepeating()) {
             System.out.println(restored + " of " + ATTACKS + " restores have succeeded");
         }
+    }
+
+    /**
+     * Two attacks together can plant both the files and the marker of the twin with the same keys. That replaces the whole
+     * location, which the threat model says cannot be detected. The restore must then give exactly the twin's data.
+     */
+    private static Location ownerOf(Map<String, byte[]> files, Location own, Location twin) {
+        byte[] marker = files.get(EncryptedStorage.MARKER);
+        return marker != null && Arrays.equals(marker, twin.files().get(EncryptedStorage.MARKER)) ? twin : own;
+    }
+
+    @Test
+    void aLocationThatWasReplacedWholeRestoresAsTheOtherLocation() throws IOException {
+        var keys = Optional.of(BackupWorld.newKeys(temporary));
+        var own = backUp(1, "own", keys);
+        var twin = backUp(1, "twin", keys);
+        var files = new TreeMap<>(twin.files());
+        assertThat(restore(ownerOf(files, own, twin), files, keys, Restore.Options.DEFAULT, "all files"))
+                .isEqualTo(twin.states().lastEntry().getValue());
+
+        files.put(EncryptedStorage.MARKER, own.files().get(EncryptedStorage.MARKER));
+        assertThat(restore(own, files, keys, options(own, new Random(1)), "all but the marker"))
+                .isEqualTo(BEFORE);
     }
 
     /** Even seeds make scheduled backups, and odd seeds a continuous one. */

@@ -113,6 +113,11 @@ public final class Glob {
         return prefix.toByteArray();
     }
 
+    /** {@link #prefix} in the type of keys and channels. */
+    public ByteString literalPrefix() {
+        return ByteString.copyFrom(prefix());
+    }
+
     /** Returns whether the text matches, in O(pattern length * text length) time at worst. */
     public boolean matches(byte[] text) {
         return matches(text, () -> {});

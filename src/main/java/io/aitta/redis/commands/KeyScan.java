@@ -52,8 +52,7 @@ public record KeyScan(KeySpace keys, Runnable checkLimits, int maxBytes) {
     }
 
     private RedisReply scan(int cursor, ScanOptions options) {
-        var span = KeySpan.ofPrefix(
-                ByteString.copyFrom(options.pattern().orElse(Glob.ALL).prefix()));
+        var span = KeySpan.ofPrefix(options.pattern().orElse(Glob.ALL).literalPrefix());
         var slots = span.slots();
         // Other partitions may have matching keys. The coordinator then runs the operation over all of them.
         WrongPartition.check(slots, keys.slots());

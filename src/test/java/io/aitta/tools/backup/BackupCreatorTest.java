@@ -326,7 +326,8 @@ class BackupCreatorTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 overwrite,
-                Restore.Options.DEFAULT.temporary());
+                Restore.Options.DEFAULT.temporary(),
+                false);
         return new Restore(BackupRepository.in(root), target, options, state -> {}).run();
     }
 
@@ -344,7 +345,8 @@ class BackupCreatorTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 false,
-                Restore.Options.DEFAULT.temporary());
+                Restore.Options.DEFAULT.temporary(),
+                false);
         assertThatThrownBy(() -> new Restore(BackupRepository.in(root), target, options, state -> {}).run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("'nope'");

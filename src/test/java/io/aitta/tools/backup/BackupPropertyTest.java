@@ -232,7 +232,8 @@ class BackupPropertyTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.of(partitions),
                 true,
-                Restore.Options.DEFAULT.temporary());
+                Restore.Options.DEFAULT.temporary(),
+                false);
         var later = targetAhead(Duration.ofHours(HOURS_LATER).plusMinutes(1));
         new Restore(BackupRepository.in(root), later, options, state -> {}).run();
         assertThat(target.table("copy").orElseThrow().getPartitions()).isEqualTo(partitions);

@@ -165,7 +165,8 @@ class BackupReportsTest {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                world.temporary);
+                world.temporary,
+                false);
         var target = new SimulatedTarget();
         var restore = new Restore(world.repository, target, options, now -> {
             if (now.phase() == Restore.Phase.READ_LOG && now.done() < now.total()) {

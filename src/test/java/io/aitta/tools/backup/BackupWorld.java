@@ -165,7 +165,8 @@ final class BackupWorld implements BackupSource, AutoCloseable {
                 timeAndBatch.length > 1 ? OptionalLong.of(Long.parseLong(timeAndBatch[1])) : OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporaryDirectory);
+                temporaryDirectory,
+                false);
         var result = new Restore(repository, target, options, now -> {}).run();
         return new Restored(target.content, result.warnings());
     }

@@ -163,7 +163,8 @@ class EndToEndChecksTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporary);
+                temporary,
+                false);
         return new Restore(BackupRepository.in(root), into, options, now -> {});
     }
 

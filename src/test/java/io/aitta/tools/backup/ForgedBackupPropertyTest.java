@@ -219,7 +219,8 @@ class ForgedBackupPropertyTest {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporary);
+                temporary,
+                false);
     }
 
     private static List<String> manifestsOf(Location location) {

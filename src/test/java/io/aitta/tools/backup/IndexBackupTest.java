@@ -38,7 +38,8 @@ class IndexBackupTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporary);
+                temporary,
+                false);
         new Restore(BackupRepository.in(root), target, options, state -> {}).run();
     }
 

@@ -47,7 +47,8 @@ class RestoreResumeTest {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 overwrite,
-                temporary);
+                temporary,
+                false);
         return new Restore(world.repository, target, options, now -> {});
     }
 
@@ -299,7 +300,8 @@ class RestoreResumeTest {
                     OptionalLong.empty(),
                     OptionalInt.of(256),
                     false,
-                    temporary);
+                    temporary,
+                    false);
             var target = new SimulatedTarget();
             killAfter(target, AppendRunRequest.class, 100);
             assertThatThrownBy(new Restore(world.repository, target, options, now -> {})::run)

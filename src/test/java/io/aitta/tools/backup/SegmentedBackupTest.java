@@ -331,7 +331,8 @@ class SegmentedBackupTest extends BackupFixture {
                     OptionalLong.empty(),
                     OptionalInt.of(partitions),
                     true,
-                    temporary);
+                    temporary,
+                    false);
             new Restore(BackupRepository.in(root), target, options, now -> {}).run();
 
             assertThat(target.table("t").orElseThrow().getPartitions()).isEqualTo(partitions);
@@ -438,7 +439,8 @@ class SegmentedBackupTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporaryDirectory);
+                temporaryDirectory,
+                false);
     }
 
     private Map<String, Object> restored(Path temporaryDirectory) throws IOException {

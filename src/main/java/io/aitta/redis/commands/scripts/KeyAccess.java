@@ -47,12 +47,14 @@ public final class KeyAccess {
         switch (name) {
             case "publish", "spublish" ->
                 grants.require(true, ReservedChannels.subjectOf(call.bytes(1), call.bytes(2)));
-            case "keys" ->
-                grants.require(false, literalPrefix(new Glob(call.bytes(1).toByteArray())));
+            case "keys" -> grants.require(false, new Glob(call.bytes(1).toByteArray()).literalPrefix());
             case "scan" ->
                 grants.require(
                         false,
-                        literalPrefix(ScanOptions.read(call, 2, false).pattern().orElse(Glob.ALL)));
+                        ScanOptions.read(call, 2, false)
+                                .pattern()
+                                .orElse(Glob.ALL)
+                                .literalPrefix());
             // Its key only selects a partition, in which it runs any commands.
             case "replay" -> grants.require(true, ByteString.EMPTY);
             case "time" -> {}
@@ -72,9 +74,5 @@ public final class KeyAccess {
         if (name.startsWith("sort")) {
             SortCommand.prefixesOfPatterns(call).forEach(prefix -> grants.require(false, prefix));
         }
-    }
-
-    private static ByteString literalPrefix(Glob pattern) {
-        return ByteString.copyFrom(pattern.prefix());
     }
 }

@@ -165,7 +165,7 @@ public final class PubSubCommands {
                     default -> throw call.unknownSubcommand();
                 };
         var pattern = call.size() == 3 ? new Glob(call.bytes(2).toByteArray()) : Glob.ALL;
-        var prefix = ByteString.copyFrom(pattern.prefix());
+        var prefix = pattern.literalPrefix();
         return Replies.bulks(call.services
                 .subscriptions()
                 .names(kind, call.caller)

@@ -100,13 +100,9 @@ public final class ScanCommands {
                 .thenCompose(from -> scan(request, options, readable, candidates(request, span.get(), from), from)));
     }
 
-    private static ByteString literalPrefix(Glob pattern) {
-        return ByteString.copyFrom(pattern.prefix());
-    }
-
     /** Where the keys are that match a pattern and that the client may read; empty if there can be none. */
     private static Optional<KeySpan> spanOf(Glob pattern, KeyPrefixes readable) {
-        return readable.narrow(literalPrefix(pattern)).map(KeySpan::ofPrefix);
+        return readable.narrow(pattern.literalPrefix()).map(KeySpan::ofPrefix);
     }
 
     private static CompletionStage<Reply> scan(
@@ -115,7 +111,7 @@ public final class ScanCommands {
         // A cursor shows the bucket of the last key that was read. With small pages, it would show that of each skipped
         // key.
         boolean skipsKeys = readable.list().size() > 1
-                && !readable.includes(literalPrefix(options.pattern().orElse(Glob.ALL)));
+                && !readable.includes(options.pattern().orElse(Glob.ALL).literalPrefix());
         var left = new AtomicInteger((int) Math.min(MAX_ROWS, options.count(DEFAULT_PAGE)));
         var matcher = options.limitedMatcher();
         var pages = new AtomicInteger();
@@ -227,7 +223,7 @@ public final class ScanCommands {
 
     private static CompletionStage<Plan> keysWithTableLocked(Request request, Glob pattern, KeySpan span) {
         // The coordinator does not know the client's grants, and returns every key that matches.
-        if (!request.readableKeys().includes(literalPrefix(pattern))) {
+        if (!request.readableKeys().includes(pattern.literalPrefix())) {
             throw RedisException.limit(
                     "the table is split, and written too often to read one state of all its keys: use SCAN,"
                             + " or a pattern that begins with one of the token's key prefixes");

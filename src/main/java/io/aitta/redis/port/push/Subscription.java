@@ -64,7 +64,7 @@ public final class Subscription {
 
     /** Whether this subscription could match some channel whose name begins with the prefix. */
     public boolean mayMatch(ByteString prefix) {
-        var literal = pattern == null ? name : ByteString.copyFrom(pattern.prefix());
+        var literal = pattern == null ? name : pattern.literalPrefix();
         return literal.startsWith(prefix) || pattern != null && prefix.startsWith(literal);
     }
 

@@ -62,20 +62,8 @@ public final class Restore {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 false,
-                Path.of(System.getProperty("java.io.tmpdir")));
-
-        /** The options of a restore that takes users only from an authenticated backup. */
-        public Options(
-                Scope scope,
-                Optional<String> as,
-                OptionalInt number,
-                OptionalLong untilMillis,
-                OptionalLong batch,
-                OptionalInt partitions,
-                boolean overwrite,
-                Path temporary) {
-            this(scope, as, number, untilMillis, batch, partitions, overwrite, temporary, false);
-        }
+                Path.of(System.getProperty("java.io.tmpdir")),
+                false);
     }
 
     /**

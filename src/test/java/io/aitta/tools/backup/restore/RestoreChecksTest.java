@@ -61,7 +61,8 @@ class RestoreChecksTest extends BackupFixture {
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
-                temporary);
+                temporary,
+                false);
         try (var client = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
             var proxied = new RestoreTarget.ClientTarget(client, TIMEOUT);
             new Restore(BackupRepository.in(root), proxied, overwrite, now -> {}).run();

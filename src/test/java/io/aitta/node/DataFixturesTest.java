@@ -14,6 +14,10 @@ import io.aitta.tools.backup.Manifest.PartitionFile;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.cli.keys.EveryType;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -176,6 +180,15 @@ class DataFixturesTest {
      */
     private static final List<String> BEFORE_VERSION_3 = List.of("0.1.0", "0.2.0");
 
+    /** Since cluster version 6: key prefixes, the right to flush, an expiry and a certificate. */
+    private static final List<String> USERS_6 = List.of(
+            "cart read-write:default/cart: --expires 2200-01-01T00:00:00Z",
+            "cleaner read-write:split --flush",
+            "web read-only --certificate CN=web");
+
+    /** Only the releases since cluster version 6 have it. It has a key file, and a location with two backups. */
+    private static final String ENCRYPTED_BACKUP = "encrypted-backup.zip";
+
     @TempDir
     Path dir;
 
@@ -247,6 +260,26 @@ class DataFixturesTest {
         }
     }
 
+    static List<Path> sinceVersion6() throws IOException {
+        return ReleaseFixtures.all().stream()
+                .filter(DataFixturesTest::hasVersion6)
+                .toList();
+    }
+
+    @ParameterizedTest
+    @MethodSource("sinceVersion6")
+    void theEncryptedBackupIsRestored(Path release) throws IOException {
+        Path encrypted = unzip(release.resolve(ENCRYPTED_BACKUP), dir.resolve("encrypted"));
+        try (var node = start(dir, dir.resolve("data"))) {
+            run(dir, node, "restore " + locationAndKeyIn(encrypted));
+            hasTheDataOf(release, node);
+        }
+    }
+
+    private static String locationAndKeyIn(Path directory) {
+        return directory.resolve("location") + " --backup-key-file " + directory.resolve("key");
+    }
+
     @ParameterizedTest
     @MethodSource("io.aitta.ReleaseFixtures#all")
     void incrementalBackupsContinueInTheLocation(Path release) throws IOException {
@@ -298,6 +331,10 @@ class DataFixturesTest {
         return BEFORE_VERSION_3.contains(release.getFileName().toString());
     }
 
+    private static boolean hasVersion6(Path release) {
+        return Files.exists(release.resolve(ENCRYPTED_BACKUP));
+    }
+
     private static Path supportedDataOf(Path release) {
         Path finalized = release.resolve("finalized-data.zip");
         return Files.exists(finalized) ? finalized : release.resolve("data.zip");
@@ -324,44 +361,54 @@ class DataFixturesTest {
         assertThat(run(dir, node, "table list"))
                 .containsPattern("split +auto +4 ")
                 .contains("ordered has an ordered index");
+        if (hasVersion6(release)) {
+            assertThat(run(dir, node, "user list"))
+                    .containsPattern("cart .* token until 2200-01-01T00:00:00Z .* read-write:default/cart:")
+                    .containsPattern("web .*CN=web");
+        }
     }
 
     @BeforeAll
     @Timeout(600)
-    static void writeIfAsked(@TempDir Path dir) throws IOException {
+    static void writeIfAsked(@TempDir Path dir) throws IOException, InterruptedException {
         if (!ReleaseFixtures.areToBeWritten()) {
             return;
         }
         Path fixtures = ReleaseFixtures.ofThisRelease();
         Path data = dir.resolve("data");
         Path backup = dir.resolve("backup");
-        var reads = new ArrayList<String>();
+        Path encrypted = Files.createDirectory(dir.resolve("encrypted"));
+        var reads = new ArrayList<>(List.of("ACL GETUSER cart", "ACL GETUSER cleaner"));
         try (var node = start(dir, data)) {
             run(dir, node, "table create ordered --single-partition --ordered-index");
             run(dir, node, "table create split");
             send(node, FIRST_WRITES);
             run(dir, node, "table split split --partitions 4 --wait --yes");
             send(node, FIRST_WRITES_3);
-            // The reads run as a user of the cluster, and begin with a stored script.
-            reads.add("AUTH reader "
-                    + run(dir, node, "user create reader read-only").strip());
-            String loaded =
-                    send(node, List.of(reads.get(0), "SCRIPT LOAD return(42)")).get(1);
+            setWithRequestId(node, "in-store");
+            USERS_6.forEach(user -> run(dir, node, "user create " + user));
+            // The other reads run as a user of the cluster, and begin with a stored script.
+            String login = "AUTH reader "
+                    + run(dir, node, "user create reader read-only").strip();
+            reads.add(login);
+            String loaded = send(node, List.of(login, "SCRIPT LOAD return(42)")).get(1);
             reads.add("EVALSHA_RO " + loaded.substring(loaded.indexOf(ARROW) + ARROW.length()) + " 0");
             reads.addAll(READS_3);
             reads.addAll(READS);
+            reads.add("MGET in-store in-binlog");
         }
         // The backups are made from a copy, because the topology records their path.
         try (var node = start(dir, unzip(zip(data, dir.resolve("copy.zip")), dir.resolve("copy")))) {
+            run(dir, node, "backup key create " + encrypted.resolve("key"));
             run(dir, node, "backup create " + backup);
-            send(node, LATER_WRITES);
-            send(node, LATER_WRITES_3);
+            run(dir, node, "backup create " + locationAndKeyIn(encrypted));
+            sendLaterWrites(node);
             run(dir, node, "backup create " + backup);
+            run(dir, node, "backup create " + locationAndKeyIn(encrypted));
         }
         Path earlierStore = zip(data.resolve("store"), dir.resolve("store.zip"));
         try (var node = start(dir, data)) {
-            send(node, LATER_WRITES);
-            send(node, LATER_WRITES_3);
+            sendLaterWrites(node);
             Files.write(fixtures.resolve("replies.txt"), send(node, reads));
         }
         // As after a crash, the store is behind the binlogs.
@@ -369,6 +416,25 @@ class DataFixturesTest {
         unzip(earlierStore, data.resolve("store"));
         zip(data, fixtures.resolve("data.zip"));
         zip(backup, fixtures.resolve("backup.zip"));
+        zip(encrypted, fixtures.resolve(ENCRYPTED_BACKUP));
+    }
+
+    private static void sendLaterWrites(AittaNode node) throws IOException, InterruptedException {
+        send(node, LATER_WRITES);
+        send(node, LATER_WRITES_3);
+        setWithRequestId(node, "in-binlog");
+    }
+
+    /** Later runs cannot repeat the request, because its id has expired. But they read and replay the row of its outcome. */
+    private static void setWithRequestId(AittaNode node, String key) throws IOException, InterruptedException {
+        var uri = URI.create("http://127.0.0.1:" + node.httpAddress().getPort() + "/aitta/v1/tables/split/keys/" + key);
+        var request = HttpRequest.newBuilder(uri)
+                .version(HttpClient.Version.HTTP_1_1)
+                .header("Authorization", "Bearer " + ADMIN_TOKEN)
+                .header("Idempotency-Key", key)
+                .PUT(HttpRequest.BodyPublishers.ofString("once"));
+        var response = HttpClient.newHttpClient().send(request.build(), HttpResponse.BodyHandlers.ofString());
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(204);
     }
 
     private static AittaNode start(Path dir, Path data) throws IOException {

@@ -226,3 +226,20 @@ tests:
               summary: 10 partitions are under-replicated, counting internal ones
               description: Start the nodes that are down, or add nodes. aitta migrations shows the repairs, and why some wait.
               runbook: docs/operating/cluster.md#replica-moves-slowdown-and-stuck
+
+  - name: a lost quorum is reported although idle replicas still know their primary, unless only one node sees it
+    interval: 5m
+    input_series:
+      - {series: 'aitta_partition_has_primary{instance="a:7402", table="t", partition="0"}', values: 1x6}
+      - {series: 'aitta_partitions_without_quorum{instance="a:7402", kind="data"}', values: 0x2 2x3}
+      - {series: 'aitta_partitions_without_quorum{instance="b:7402", kind="data"}', values: 5x2 2x3}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: AittaQuorumLost, exp_alerts: []}
+      - eval_time: 25m
+        alertname: AittaQuorumLost
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: 2 partitions have no quorum, counting internal ones
+              description: They take no writes and no strong reads. aitta check names them, and the nodes to start.
+              runbook: docs/operating/troubleshooting.md#quorum-lost

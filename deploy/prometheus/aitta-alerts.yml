@@ -45,6 +45,16 @@ groups:
           runbook: docs/operating/troubleshooting.md#partition-has-no-primary
 
       # The lowest count is the true one, because a node that is cut off sees all others as down.
+      # An idle replica still knows its old primary, so AittaPartitionWithoutPrimary may not fire.
+      - alert: AittaQuorumLost
+        expr: min(sum without (kind) (aitta_partitions_without_quorum)) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions have no quorum, counting internal ones"
+          description: "They take no writes and no strong reads. aitta check names them, and the nodes to start."
+          runbook: docs/operating/troubleshooting.md#quorum-lost
+
       - alert: AittaUnderReplicated
         expr: min(sum without (kind) (aitta_partitions_under_replicated)) > 0
         for: 15m

@@ -8,7 +8,7 @@ import { DiskUsage } from './disk.js';
 import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
-import { attention, expiringCertificates, figureOf, httpEndpointOf, isLive, MANY, membersOf, nameOf, sizeOf } from './model.js';
+import { attention, expiringCertificates, figureOf, httpEndpointOf, MANY, membersOf, nameOf, sizeOf } from './model.js';
 import { nodesTable, runningMoves, showMigrations, showNodes, showTables, SlowLog, tablesTable, TopLists } from './panels.js';
 
 /** The API reports the live state of no more partitions than this at once. */
@@ -26,7 +26,6 @@ const NODE_COLOURS = 6;
 const samples = new Samples();
 /** The time of the last sample. The nodes' history fills the gap since then: at the start, and after a pause. */
 let sampledAt = 0;
-const downSince = new Map();
 const tables = { nodes: nodesTable(chooseNode), tables: tablesTable() };
 const balance = new Balance(chooseNode);
 const topLists = new TopLists();
@@ -73,14 +72,6 @@ function chooseNode(id) {
 // ---- responses ---------------------------------------------------------------------------------------------------------
 
 function toldNodes(feed) {
-  const now = Date.now();
-  for (const node of feed.data?.nodes ?? []) {
-    if (isLive(node)) {
-      downSince.delete(node.id);
-    } else if (!downSince.has(node.id)) {
-      downSince.set(node.id, now);
-    }
-  }
   if (feed.data && feeds.topology.data && feed.data.epoch !== feeds.topology.data.epoch) {
     feeds.topology.refresh();
   }
@@ -302,12 +293,11 @@ function loadsByNode() {
 
 const minorityWarning = () => feeds.nodes.data?.minority_warning;
 
-/** A node that may be cut off cannot tell what the other nodes' replicas are doing. */
-const counts = () => (minorityWarning() ? undefined : feeds.nodes.data?.counts);
+const counts = () => feeds.nodes.data?.counts;
 
 function showTiles() {
-  const nodes = feeds.nodes.data?.counts;
-  const total = counts()?.total;
+  const nodes = counts();
+  const total = nodes?.total;
   const info = feeds.info.data;
   const partitions = (name, some, title) => ({ name, value: total ? figureOf(some) : '–', title });
   const tiles = [
@@ -349,9 +339,8 @@ function lastBackupTile(info) {
 }
 
 function showAttention(nodes, partitions) {
-  const since = (node) => (downSince.has(node) ? ` since ${new Date(downSince.get(node)).toLocaleTimeString('en-GB')}` : '');
   const liveCounts = feeds.info.error ? undefined : feeds.info.data?.counts;
-  const found = nodes.length > 0 ? attention({ nodes, partitions, topology: feeds.topology.data, counts: counts(), liveCounts, since, minorityWarning: minorityWarning() }) : [];
+  const found = nodes.length > 0 ? attention({ nodes, partitions, topology: feeds.topology.data, counts: counts(), liveCounts, minorityWarning: minorityWarning() }) : [];
   found.push(...expiringCertificates(feeds.info.data));
   found.sort((a, b) => (a.kind === b.kind ? 0 : a.kind === 'bad' ? -1 : 1));
   const make = () => el('li');

@@ -95,14 +95,22 @@ export function flagOf(replica, partition, nodes) {
 const endOf = (maintenance) => new Date(number(maintenance.end_millis)).toLocaleString();
 
 /** The alerts to show: `[{kind: bad | warn, key, text}]`. */
-export function attention({ nodes, partitions, topology, counts, liveCounts, since, minorityWarning }) {
-  if (minorityWarning) {
-    // This node may be cut off, and then everything else that it could report is wrong.
-    return [{ kind: 'bad', key: 'minority', text: minorityWarning }];
-  }
+export function attention({ nodes, partitions, topology, counts, liveCounts, minorityWarning }) {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const found = [];
   const tell = (kind, key, text) => found.push({ kind, key, text });
+  const aboutPartitions = (kind, from, field, what) => {
+    const tables = Object.keys(from?.tables ?? {}).filter((table) => sizeOf(from.tables[table][field]) > 0);
+    if (tables.length > 0) {
+      tell(kind, field, `Partitions ${what}: ${figureOf(from.total[field])}, in ${listOf(tables.sort())}`);
+    }
+  };
+  if (minorityWarning) {
+    // This node may be cut off, and then everything else that it could report is wrong.
+    tell('bad', 'minority', minorityWarning.replace(' (--endpoints)', ''));
+    aboutPartitions('bad', counts, 'without_quorum', 'without a quorum, as this node sees it');
+    return found;
+  }
   const aboutNodes = (kind, which, ofOne, ofMany) => {
     if (which.length > NAMED) {
       tell(kind, ofMany, `${which.length} nodes ${ofMany}: ${listOf(which.map((node) => node.id))}`);
@@ -112,16 +120,10 @@ export function attention({ nodes, partitions, topology, counts, liveCounts, sin
   };
   const troubled = nodes.filter(isTroubled);
   const others = nodes.filter((node) => !isTroubled(node));
-  aboutNodes('bad', troubled.filter((node) => !node.fault), (node) => `${node.id} is ${words(node.state)}${since(node.id)}`, 'are down');
+  aboutNodes('bad', troubled.filter((node) => !node.fault), (node) => `${node.id} is ${words(node.state)}`, 'are down');
   aboutNodes('bad', troubled.filter((node) => node.fault), (node) => node.fault_message || `${node.id} has a fault: ${words(node.fault)}`, 'have a fault');
   aboutNodes('warn', others.filter((node) => node.maintenance), (node) => `${node.id} is in planned maintenance until ${endOf(node.maintenance)}`, 'are in planned maintenance');
   aboutNodes('warn', others.filter((node) => node.draining && !node.maintenance), (node) => `${node.id} is being drained`, 'are being drained');
-  const aboutPartitions = (kind, from, field, what) => {
-    const tables = Object.keys(from?.tables ?? {}).filter((table) => sizeOf(from.tables[table][field]) > 0);
-    if (tables.length > 0) {
-      tell(kind, field, `Partitions ${what}: ${figureOf(from.total[field])}, in ${listOf(tables.sort())}`);
-    }
-  };
   aboutPartitions('bad', counts, 'without_quorum', 'without a quorum');
   aboutPartitions('bad', liveCounts, 'without_primary', 'without a primary');
   aboutPartitions('warn', counts, 'under_replicated', 'that are under-replicated');

@@ -23,7 +23,6 @@ import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.TokenExpiries;
 import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
-import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.PartitionCount;
 import io.aitta.proto.v1.TableCounts;
 import io.aitta.raft.Status;
@@ -58,12 +57,8 @@ import org.jspecify.annotations.Nullable;
  * cheap to read are here. {@link SampledMeters} has the others.
  */
 final class NodeMeters {
-    private static final List<NodeState> STATES = List.of(
-            NodeState.NODE_STATE_UP,
-            NodeState.NODE_STATE_UNREACHABLE,
-            NodeState.NODE_STATE_DOWN,
-            NodeState.NODE_STATE_JOINING,
-            NodeState.NODE_STATE_DRAINING);
+    private static final List<String> STATES =
+            List.of("up", "unreachable", "down", "maintenance", "joining", "draining");
 
     private final MeterRegistry registry;
     private final NodeId self;
@@ -286,21 +281,28 @@ final class NodeMeters {
                 tags);
     }
 
+    /** As in {@link Counts}, a node that is away for maintenance is not down. */
+    private static String stateOf(io.aitta.proto.v1.Node node) {
+        return node.hasMaintenance() && Counts.isAbsent(node)
+                ? "maintenance"
+                : ApiEnums.shortName(node.getState()).toLowerCase(Locale.ROOT);
+    }
+
     /** Metrics of the topology as this node knows it. All nodes soon report the same values. */
     void ofTopology(TopologyView view) {
         gauge("aitta.topology.epoch", "Epoch of the topology that this node knows", view, source -> source.current()
                 .epoch()
                 .value());
-        for (NodeState state : STATES) {
+        for (String state : STATES) {
             gauge(
                     "aitta.nodes",
                     "Nodes of the cluster by state, as this node sees them",
                     messages,
                     all -> all.current().getNodesList().stream()
-                            .filter(node -> node.getState() == state)
+                            .filter(node -> stateOf(node).equals(state))
                             .count(),
                     "state",
-                    ApiEnums.shortName(state).toLowerCase(Locale.ROOT));
+                    state);
         }
         for (Fault.Kind kind : Fault.Kind.values()) {
             String name = kind.name().toLowerCase(Locale.ROOT);

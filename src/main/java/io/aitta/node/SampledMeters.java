@@ -280,10 +280,10 @@ final class SampledMeters {
     private long putLag(Set<PartitionId> labelled, List<PartitionReport> reports) {
         var worst = new HashMap<Tags, Long>();
         for (PartitionReport report : reports) {
-            report.peers().forEach((node, peer) -> {
-                long lacks = Math.max(0, report.last().value() - peer.match().value());
-                worst.merge(labels(report.partition(), labelled).and("replica", node.value()), lacks, Math::max);
-            });
+            for (NodeId node : report.peers().keySet()) {
+                Tags tags = labels(report.partition(), labelled).and("replica", node.value());
+                report.lagOf(node).ifPresent(lacks -> worst.merge(tags, lacks, Math::max));
+            }
         }
         put(lag, worst);
         long largest = worst.values().stream().reduce(0L, Math::max);

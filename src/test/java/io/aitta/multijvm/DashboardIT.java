@@ -496,7 +496,26 @@ class DashboardIT {
         cluster.kill(victim);
         allAgree(shell, table, new Expected(data, internal, "2 of 3", " (1 down)", true));
         page.screenshot(Path.of("target", "node-down.png"));
+        // The new primary of n3's partition has never heard from n3, which does not mean that n3 lacks the whole log.
+        Await.until(
+                "the metrics have the lag that info shows",
+                Cluster.READY_LIMIT,
+                () -> lagInMetrics(table)
+                        == shell.run("-o", "json", "-t", table, "info")
+                                .json()
+                                .at("/tables/0/max_lag")
+                                .asLong());
 
+        cluster.kill(cluster.node(2));
+        String all = data + " + " + internal + " internal";
+        awaitTiles(List.of("1 of 3", all, all, all));
+        page.await("said('#attention').includes('without a quorum, as this node sees it: " + all + "')");
+        assertThat(shell.run("check").out()).contains("without quorum: " + all, "no quorum for _meta/0");
+        assertThat(shell.run("info").out()).contains("without quorum: 3 + 1 internal");
+        assertThat(cluster.node(1).metric("aitta_partitions_without_quorum{kind=\"data\"}"))
+                .isEqualTo(data);
+
+        cluster.begin(cluster.node(2));
         cluster.restart(victim);
         assertThat(shell.run("wait-healthy").status()).isZero();
         assertThat(shell.run("node", "maintenance", "n3", "--for", "10m").status())
@@ -512,16 +531,29 @@ class DashboardIT {
         assertThat(shell.run("node", "end-maintenance", "n3").status()).isZero();
     }
 
+    /** The largest lag of the table's replicas, according to the primaries on n1 and n2. */
+    private long lagInMetrics(String table) {
+        return cluster.allBut(cluster.node(3)).stream()
+                .flatMap(node -> node.get("/metrics").orElseThrow().body().lines())
+                .filter(line -> line.startsWith("aitta_replication_lag_entries{") && line.contains('"' + table + '"'))
+                .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                .max()
+                .orElse(-1);
+    }
+
+    private void awaitTiles(List<String> tiles) {
+        Supplier<List<String>> shown = () -> page.texts(".tile b").subList(0, tiles.size());
+        Await.until(() -> "the tiles " + shown.get() + " are " + tiles, Cluster.READY_LIMIT, () -> shown.get()
+                .equals(tiles));
+    }
+
     /** @param absent what {@code aitta check} says after the number of nodes */
     private record Expected(int data, int internal, String nodesUp, String absent, boolean isDegraded) {}
 
     private void allAgree(Shell shell, String table, Expected expected) {
         String all = expected.data + " + " + expected.internal + " internal";
         String ofTable = expected.isDegraded ? "3 + 1 internal" : "0";
-        var tiles = List.of(expected.nodesUp, all, expected.isDegraded ? all : "0", "0");
-        Supplier<List<String>> shown = () -> page.texts(".tile b").subList(0, tiles.size());
-        Await.until(() -> "the tiles " + shown.get() + " are " + tiles, Cluster.READY_LIMIT, () -> shown.get()
-                .equals(tiles));
+        awaitTiles(List.of(expected.nodesUp, all, expected.isDegraded ? all : "0", "0"));
         assertThat(page.texts("#tables-table [data-label='Under-replicated']")
                         .get(page.texts("#tables-table tbody th").indexOf(table)))
                 .isEqualTo(ofTable);
@@ -548,6 +580,10 @@ class DashboardIT {
 
         var node = cluster.node(1);
         assertThat(expected.nodesUp).startsWith(node.metric("aitta_nodes{state=\"up\"}") + " of 3");
+        assertThat(node.metric("aitta_nodes{state=\"down\"}") + node.metric("aitta_nodes{state=\"unreachable\"}"))
+                .isEqualTo(nodes.at("/counts/nodes_down").asLong());
+        assertThat(node.metric("aitta_nodes{state=\"maintenance\"}"))
+                .isEqualTo(nodes.at("/counts/nodes_in_maintenance").asLong());
         Map.of("data", expected.data, "internal", expected.internal).forEach((kind, count) -> {
             String label = "{kind=\"" + kind + "\"}";
             assertThat(node.metric("aitta_partitions" + label)).isEqualTo((long) count);

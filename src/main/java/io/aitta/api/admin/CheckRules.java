@@ -248,7 +248,8 @@ final class CheckRules {
         add(
                 CHECK_VERDICT_CRITICAL,
                 CHECK_KIND_MINORITY,
-                view.warning() + ". If they are down, start them. Only if they are lost for good, see 'aitta partition"
+                view.warning() + ". " + view.partitionsWithoutQuorum(cluster.partitions())
+                        + "If they are down, start them. Only if they are lost for good, see 'aitta partition"
                         + " recover --help' and docs/operating/recovery.md"
                         + (new Regions(cluster.topology()).voterZones().isEmpty()
                                 ? ""

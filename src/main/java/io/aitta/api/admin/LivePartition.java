@@ -60,11 +60,8 @@ final class LivePartition {
             replica.setState(state(reports.replica(info.id(), node), primary));
             var byPrimary = reports.group(info.id()).map(group -> group.peers().get(node));
             if (!replica.getState().getKnown()) {
-                // A new primary knows no match index of a replica that has not responded to it.
-                byPrimary
-                        .map(peer -> peer.match().value())
-                        .filter(match -> match > 0)
-                        .ifPresent(match -> replica.getStateBuilder().setLag(lag(match, primary)));
+                reports.group(info.id())
+                        .ifPresent(group -> group.lagOf(node).ifPresent(replica.getStateBuilder()::setLag));
             }
             if (lacksSnapshot(replica.getState(), primary, byPrimary)) {
                 replica.getStateBuilder().setReceivingSnapshot(true);

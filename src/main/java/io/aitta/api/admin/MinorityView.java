@@ -1,6 +1,9 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.counts.Counts;
+import io.aitta.proto.v1.Partition;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Regions;
 import io.aitta.topology.Topology;
@@ -38,12 +41,24 @@ record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
     /** A message for operators that names the unreachable nodes and says what to do. */
     String warning() {
         return "the node that was asked reaches only " + reached.size() + " of " + (reached.size() + unreached.size())
-                + " nodes, and not " + names(unreached) + ". Either it is cut off from them, or they are down: ask one"
+                + " nodes, and not "
+                + names(unreached.stream().map(NodeId::value).toList())
+                + ". Either it is cut off from them, or they are down: ask one"
                 + " of them (--endpoints)";
     }
 
-    private static String names(List<NodeId> nodes) {
-        return nodes.stream().limit(MAX_NAMED).map(NodeId::value).collect(Collectors.joining(", "))
-                + (nodes.size() > MAX_NAMED ? " and " + (nodes.size() - MAX_NAMED) + " more" : "");
+    /** A sentence that names the partitions whose quorum needs an unreachable node; empty if there are none. */
+    String partitionsWithoutQuorum(List<Partition> partitions) {
+        Set<String> up = reached.stream().map(NodeId::value).collect(Collectors.toSet());
+        List<String> lacking = partitions.stream()
+                .filter(partition -> Counts.lacksQuorum(partition, up))
+                .map(partition -> PartitionId.label(partition.getTable(), partition.getPartition()))
+                .toList();
+        return lacking.isEmpty() ? "" : "Without them, there is no quorum for " + names(lacking) + ". ";
+    }
+
+    private static String names(List<String> all) {
+        return all.stream().limit(MAX_NAMED).collect(Collectors.joining(", "))
+                + (all.size() > MAX_NAMED ? " and " + (all.size() - MAX_NAMED) + " more" : "");
     }
 }

@@ -39,8 +39,7 @@ public final class Counts {
             }
             if (node.hasMaintenance()) {
                 inMaintenance.add(node.getId());
-            } else if (node.getState() == NodeState.NODE_STATE_DOWN
-                    || node.getState() == NodeState.NODE_STATE_UNREACHABLE) {
+            } else if (isAbsent(node)) {
                 counts.setNodesDown(counts.getNodesDown() + 1);
             }
         }
@@ -107,6 +106,22 @@ public final class Counts {
         return nodes > 1 && voters < partition.getReplicasWanted();
     }
 
+    /** @param up the ids of the nodes that are up */
+    public static boolean lacksQuorum(Partition partition, Set<String> up) {
+        int surplus = 0;
+        for (Replica replica : partition.getReplicasList()) {
+            if (replica.getRole() != Role.ROLE_LEARNER) {
+                surplus += up.contains(replica.getNode()) ? 1 : -1;
+            }
+        }
+        return surplus <= 0;
+    }
+
+    /** Whether the node is down or unreachable, with or without maintenance. */
+    public static boolean isAbsent(Node node) {
+        return node.getState() == NodeState.NODE_STATE_DOWN || node.getState() == NodeState.NODE_STATE_UNREACHABLE;
+    }
+
     /** Returns the count that consists of this one partition. */
     public static PartitionCount one(String table, int partition) {
         boolean isInternal = table.equals(PartitionId.META.table()) || partition == PartitionId.COORDINATOR;
@@ -121,15 +136,11 @@ public final class Counts {
     }
 
     private void count(Partition partition, TableCounts.Builder table) {
-        int voters = 0;
-        int running = 0;
         int expected = 0;
         for (Replica replica : partition.getReplicasList()) {
             boolean isUp = up.contains(replica.getNode());
             boolean isPlanned = inMaintenance.contains(replica.getNode());
             if (replica.getRole() != Role.ROLE_LEARNER) {
-                voters++;
-                running += isUp ? 1 : 0;
                 expected += isUp || isPlanned ? 1 : 0;
             }
             if (isDown(replica) && !isPlanned) {
@@ -142,7 +153,7 @@ public final class Counts {
         if (areTooFew(expected, partition, counts.getNodes())) {
             add(table.getUnderReplicatedBuilder(), one);
         }
-        if (2 * running <= voters) {
+        if (lacksQuorum(partition, up)) {
             add(table.getWithoutQuorumBuilder(), one);
         }
         boolean isSplitting = partition.hasParent() && partition.getTerm() == 0;

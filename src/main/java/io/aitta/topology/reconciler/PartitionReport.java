@@ -10,6 +10,7 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
 import java.util.Map;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,6 +103,17 @@ public record PartitionReport(
     public boolean isCaughtUp(NodeId member, long maxLag) {
         Peer peer = peers.get(member);
         return isWorking(member) && (peer == null || last.value() - peer.match().value() <= maxLag);
+    }
+
+    /**
+     * The log entries that another member lacks. Empty if the member is unreachable and has acknowledged nothing to
+     * this primary, which then knows nothing about the member's log.
+     */
+    public OptionalLong lagOf(NodeId member) {
+        Peer peer = peers.get(member);
+        return peer == null || !peer.reachable() && !peer.match().isAfter(LogIndex.ZERO)
+                ? OptionalLong.empty()
+                : OptionalLong.of(Math.max(0, last.value() - peer.match().value()));
     }
 
     /** Whether a majority of the voters are working, or may still respond. */

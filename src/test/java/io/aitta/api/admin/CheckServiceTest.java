@@ -465,7 +465,8 @@ class CheckServiceTest {
         assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
         assertThat(finding.getKind()).isEqualTo(CheckKind.CHECK_KIND_MINORITY);
         assertThat(finding.getMessage())
-                .contains("reaches only 1 of 3 nodes, and not n002, n003", "cut off", "aitta partition recover");
+                .contains("reaches only 1 of 3 nodes, and not n002, n003", "cut off", "aitta partition recover")
+                .containsPattern("no quorum for .*users/0, users/1");
     }
 
     @Test

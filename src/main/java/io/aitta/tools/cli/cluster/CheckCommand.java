@@ -159,8 +159,10 @@ final class CheckCommand extends CliCommand {
         var text =
                 new StringBuilder(Text.label(check.getVerdict()) + ": " + size + ", epoch " + check.getEpoch() + "\n");
         String trouble = CountsReport.trouble(check.getCounts().getTotal());
-        if (!trouble.isEmpty() && !isFromMinority(check)) {
-            text.append(trouble).append('\n');
+        if (!trouble.isEmpty()) {
+            text.append(isFromMinority(check) ? "as this node sees it, " : "")
+                    .append(trouble)
+                    .append('\n');
         }
         if (check.getFindingsCount() > 0) {
             text.append(new TextTable<CheckFinding>()

@@ -163,7 +163,7 @@ final class InfoCommand extends AdminCliCommand {
     private static String trouble(GetInfoResponse info, TableStatus table) {
         // Release 0.5.0 sends no counts.
         var counts = info.getCounts().getTablesMap().get(table.getTable());
-        return counts != null && info.getMinorityWarning().isEmpty() ? CountsReport.trouble(counts) : "unknown";
+        return counts != null ? CountsReport.trouble(counts) : "unknown";
     }
 
     private static String rate(double perSecond) {

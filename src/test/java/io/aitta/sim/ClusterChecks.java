@@ -82,7 +82,15 @@ final class ClusterChecks {
                 move);
         boolean isThere =
                 world.node(leaving).isRunning() && !primary.node.suspected().contains(leaving);
-        if (isFrom && isThere && move.to().isPresent() && move.role() == ReplicaInfo.Role.VOTER) {
+        // An unreachable voter is removed early if that restores the majority. It may return while the command is on
+        // its way.
+        boolean hasBlockedMajority = primary.node.hasJustSuspected(leaving, GRACE_NANOS)
+                && after.voters().stream().filter(voter -> seemsLive(voter, id)).count() < before.majority();
+        if (isFrom
+                && isThere
+                && !hasBlockedMajority
+                && move.to().isPresent()
+                && move.role() == ReplicaInfo.Role.VOTER) {
             NodeId successor = move.to().get();
             unless(
                     after.isVoter(successor) && seemsLive(successor, id),

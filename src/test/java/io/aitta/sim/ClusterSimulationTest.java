@@ -56,6 +56,12 @@ class ClusterSimulationTest {
         assertThatCode(() -> swapsOfRoles(43452894)).doesNotThrowAnyException();
     }
 
+    /** With this seed, two of four voters are unreachable, and one returns just before the primary removes it. */
+    @Test
+    void aVoterThatReturnsDuringItsRemovalDoesNotKeepTheClusterFromConverging() {
+        assertThatCode(() -> swapsOfRoles(860311723)).doesNotThrowAnyException();
+    }
+
     @Test
     void theSimulationReachesRejoinsAndSwapsOfRoles() {
         assertHappens("nodes have rejoined", seed -> ClusterSimulation.runWithLostDisks(seed, 8));

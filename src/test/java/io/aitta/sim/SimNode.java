@@ -40,6 +40,7 @@ final class SimNode {
     private final Map<PartitionId, SimMember> members = new HashMap<>();
     private final ArrayDeque<Runnable> frozen = new ArrayDeque<>();
     private final Set<NodeId> suspected = new HashSet<>();
+    private final Map<NodeId, Long> suspectedUntilNanos = new HashMap<>();
     private final Set<NodeId> unhealthy = new HashSet<>();
     private Topology topology = Topology.EMPTY;
     private Life life = Life.RUNNING;
@@ -76,6 +77,11 @@ final class SimNode {
 
     Set<NodeId> suspected() {
         return suspected;
+    }
+
+    /** Whether a suspicion of the peer ended less than {@code graceNanos} ago, so that others cannot know it yet. */
+    boolean hasJustSuspected(NodeId peer, long graceNanos) {
+        return suspectedUntilNanos.containsKey(peer) && world.now() - suspectedUntilNanos.get(peer) < graceNanos;
     }
 
     /** The nodes that this node knows to have a fault. Only {@link SimHealth} reports faults. */
@@ -162,6 +168,7 @@ final class SimNode {
         if (isReachable == suspected.contains(peer)) {
             if (isReachable) {
                 suspected.remove(peer);
+                suspectedUntilNanos.put(peer, world.now());
             } else {
                 suspected.add(peer);
             }

@@ -288,7 +288,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public record Settled(long correlation, WriteReply response) implements Response {}
 
     private static final Duration RESTART_MIN = Duration.ofSeconds(1);
-    private static final Duration RESTART_MAX = Duration.ofSeconds(10);
+    static final Duration RESTART_MAX = Duration.ofSeconds(10);
     /**
      * A request is rejected after it has been forwarded this often. Most hops follow a pause, so that takes at least a
      * quarter of a second.

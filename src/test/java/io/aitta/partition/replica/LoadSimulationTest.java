@@ -60,6 +60,12 @@ class LoadSimulationTest {
         Seeds.each(seed -> run(seed, LoadBug.NONE));
     }
 
+    /** With this seed, a binlog fails four times in a row, and is opened again 7 s after the last fault. */
+    @Test
+    void aReplicaCatchesUpAfterALongBackoffOfItsBinlog() {
+        run(860311749, LoadBug.NONE);
+    }
+
     /** The first seeds are known to be enough. The others follow if a change of the code has shifted the schedule. */
     @Test
     void reachesEverySituation() {

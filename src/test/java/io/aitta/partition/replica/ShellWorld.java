@@ -239,6 +239,11 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     }
 
     void checkAtRest() {
+        // A binlog that has failed several times in a row waits longer for its next attempt than the quiet phase lasts.
+        if (!areBinlogsOpen()) {
+            await("each binlog is open again", Replica.RESTART_MAX.toNanos(), this::areBinlogsOpen);
+            until(time.nanos() + QUIET_PHASE);
+        }
         orchestrator.groups().forEach(this::checkReplicasAreEqual);
         nodes.values().forEach(ShellNode::checkHeapIsReleased);
         checkHistories();
@@ -247,6 +252,12 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         if (verdict instanceof Linearizability.Result.NotLinearizable wrong) {
             throw new AssertionError(wrong.toString());
         }
+    }
+
+    private boolean areBinlogsOpen() {
+        return nodes.values().stream()
+                .flatMap(node -> node.process().orElseThrow().replicas.all().stream())
+                .allMatch(replica -> replica.status().isPresent());
     }
 
     /** Starts the nodes without clients and random faults. The test then lets time pass with {@link #until}. */

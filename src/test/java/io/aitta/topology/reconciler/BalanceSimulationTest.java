@@ -81,6 +81,12 @@ class BalanceSimulationTest {
         Seeds.each(seed -> withstandsDisturbances(settled(seed)));
     }
 
+    /** With this seed, a node is near its tolerance. The first burst exceeds it, and two transfers follow. */
+    @Test
+    void theTransfersAfterABurstComeToAnEnd() {
+        withstandsDisturbances(settled(860311712));
+    }
+
     @ParameterizedTest
     @EnumSource
     void aPlantedBugInTheDampingIsFound(Bug bug) {
@@ -154,9 +160,9 @@ class BalanceSimulationTest {
             world.cores.put(table, 2 * usual.get(table));
             assertThat(world.run(1)).as("changes during a burst").isEmpty();
             world.cores.putAll(usual);
-            world.run(1);
+            // A step outlasts the wait for a transfer. Transfers that follow must not be blamed on the next burst.
+            world.settle();
         }
-        world.settle();
 
         world.missing = 0.3;
         assertThat(world.run(2 * STEPS_PER_HOUR))

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * <p>If the wall clock jumps ahead of the monotonic clock, either it was set, or the machine was suspended and the
  * monotonic clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until the
  * clocks of two other nodes are known, the time from before the jump counts as one more clock. So the jump is only
- * trusted once another node confirms it.
+ * trusted once another node confirms it. The same holds if the wall clock is set back by more than the limit.
  */
 public final class NodeClock {
     /**
@@ -161,6 +161,8 @@ public final class NodeClock {
         }
         if (now - offsetMillis > JUMP_MILLIS) {
             jump(now);
+        } else if (offsetMillis - now > MAX_ERROR_MILLIS) {
+            return setBack();
         }
         if (now != offsetMillis) {
             offsetMillis = now;
@@ -176,12 +178,34 @@ public final class NodeClock {
         }
         jumpedAtNanos = nanos.getAsLong();
         if (!others.isEmpty()) {
-            beforeJump = Math.max(least + MAX_ERROR_MILLIS, Math.min(most - MAX_ERROR_MILLIS, offsetMillis));
+            rememberTimeBeforeJump();
             unsureUntilMillis = monotonicMillis() + TIMEOUT_MILLIS;
         }
         others.clear();
         updateLimits();
         offsetMillis = offset;
+    }
+
+    /**
+     * Records that the wall clock was set back, and returns the new offset. The monotonic clock has kept running, so
+     * leases and the other nodes' clocks remain valid.
+     */
+    private synchronized long setBack() {
+        // The caller's measurement may be older than a jump that another thread has recorded.
+        long offset = measure();
+        if (offsetMillis - offset > MAX_ERROR_MILLIS) {
+            if (!others.isEmpty()) {
+                rememberTimeBeforeJump();
+                updateLimits();
+            }
+            offsetMillis = offset;
+        }
+        return offset;
+    }
+
+    @GuardedBy("this")
+    private void rememberTimeBeforeJump() {
+        beforeJump = Math.max(least + MAX_ERROR_MILLIS, Math.min(most - MAX_ERROR_MILLIS, offsetMillis));
     }
 
     /** Stores another node's time. */

@@ -9,6 +9,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
@@ -35,6 +36,8 @@ class WrongClockTest extends LiveGroup {
             nodes.remove(down);
             down.close();
             primary.await("it misses " + down.id, () -> !primary.health.isReachable(down.id));
+            // As when the node has left the cluster's membership: the primary knows only one clock besides its own.
+            primary.resources.clock().retain(Set.of(primary.id, otherThan(primary).id));
         }
 
         primary.clockErrorMillis = TimeUnit.DAYS.toMillis(days);

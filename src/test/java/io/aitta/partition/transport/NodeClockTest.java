@@ -130,6 +130,39 @@ class NodeClockTest {
     }
 
     @Test
+    void afterASetbackOneOtherNodeDecidesBetweenTheOldTimeAndTheNew() {
+        hearOthers();
+        clock.retain(Set.of(new NodeId("n1"), N2));
+        for (int i = 0; i < 3; i++) {
+            wrongBy -= DAY;
+            assertThat(clock.millis()).isEqualTo(now - ERROR);
+            clock.heard(N2, now);
+        }
+        wrongBy = 0;
+        clock.heard(N2, now);
+        assertThat(clock.millis()).isEqualTo(now);
+    }
+
+    @Test
+    void aSetbackThatCorrectsTheClockIsTrustedAtOnce() {
+        wrongBy = DAY;
+        clock.heard(N2, now);
+        wrongBy = 0;
+        assertThat(clock.millis()).isEqualTo(now);
+    }
+
+    @Test
+    void twoNodesThatAreBothSetBackFollowTheirNewTime() {
+        clock.heard(N2, now);
+        wrongBy = -DAY;
+        for (int second = 0; second < 5; second++) {
+            now += 1_000;
+            clock.heard(N2, now - DAY);
+        }
+        assertThat(clock.millis()).isEqualTo(now - DAY);
+    }
+
+    @Test
     void jumpsOfAWrongClockDoNotAddUp() {
         hearOthers();
         for (int i = 0; i < 3; i++) {

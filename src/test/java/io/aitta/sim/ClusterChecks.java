@@ -82,10 +82,10 @@ final class ClusterChecks {
                 move);
         boolean isThere =
                 world.node(leaving).isRunning() && !primary.node.suspected().contains(leaving);
-        // An unreachable voter is removed early if that restores the majority. It may return while the command is on
-        // its way.
-        boolean hasBlockedMajority = primary.node.hasJustSuspected(leaving, GRACE_NANOS)
-                && after.voters().stream().filter(voter -> seemsLive(voter, id)).count() < before.majority();
+        long live =
+                after.voters().stream().filter(voter -> seemsLive(voter, id)).count();
+        // An unreachable voter is removed early to restore the majority, and may return before the command arrives.
+        boolean hasBlockedMajority = primary.node.hasJustSuspected(leaving, GRACE_NANOS) && live < before.majority();
         if (isFrom
                 && isThere
                 && !hasBlockedMajority
@@ -100,8 +100,6 @@ final class ClusterChecks {
                     successor,
                     describe(partition));
         }
-        long live =
-                after.voters().stream().filter(voter -> seemsLive(voter, id)).count();
         unless(live >= after.majority(), "%s goes from %s, and of %s only %s live", leaving, id, after, live);
     }
 

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <p>If the wall clock jumps ahead of the monotonic clock, either it was set, or the machine was suspended and the
  * monotonic clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until the
  * clocks of two other nodes are known, the time from before the jump counts as one more clock. So the jump is only
- * trusted once another node confirms it. The same holds if the wall clock is set back by more than the limit.
+ * trusted once another node confirms it. A setback of more than {@link #MAX_ERROR_MILLIS} needs that confirmation too,
+ * but leaves the leases valid.
  */
 public final class NodeClock {
     /**

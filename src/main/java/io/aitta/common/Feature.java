@@ -35,7 +35,10 @@ public enum Feature {
     IDENTITIES(6),
 
     /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
-    SUPERVISED_LOADS(6);
+    SUPERVISED_LOADS(6),
+
+    /** Users with the role monitor, which release 0.6.0 does not know. */
+    MONITOR_ROLE(7);
 
     private final int version;
 

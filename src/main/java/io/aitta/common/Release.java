@@ -9,7 +9,7 @@ import java.util.Optional;
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.6.0", 5, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.7.0", 5, Feature.newestVersion());
 
     /** The last release that supports the cluster version below the lowest one of {@link #CURRENT}. */
     private static final String LAST_WITH_OLDER_VERSION = "0.5.0";

@@ -222,18 +222,29 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
     private static HttpGuard httpGuard(Settings settings, Security security) {
         String host = settings.node().host();
         var protection = security.protection();
-        if (protection.isOpen()) {
-            var names = Stream.concat(
-                    Stream.of(host, settings.node().bind()), settings.external().map(ExternalSettings::host).stream());
-            return new LoopbackGuard(
-                    names.filter(name -> !name.equals("0.0.0.0") && !name.equals("::"))
-                            .distinct()
-                            .toList(),
-                    security.isInsecure());
-        }
-        return BindAddressValidator.isLoopback(settings.node().bind())
+        var names = Stream.concat(
+                Stream.of(host, settings.node().bind()), settings.external().map(ExternalSettings::host).stream());
+        var whileOpen = new LoopbackGuard(
+                names.filter(name -> !name.equals("0.0.0.0") && !name.equals("::"))
+                        .distinct()
+                        .toList(),
+                security.isInsecure());
+        var withTokens = BindAddressValidator.isLoopback(settings.node().bind())
                 ? new TokenGuard(protection.access(), host)
                 : new TokenGuard(protection.access());
+        return (request, wanted) -> {
+            if (!protection.isOpen()) {
+                return withTokens.judge(request, wanted);
+            }
+            var verdict = whileOpen.judge(request, wanted);
+            return new HttpGuard.Verdict(
+                    verdict.who(),
+                    verdict.rejection(),
+                    () -> protection.isOpen()
+                            ? verdict.rejection()
+                            : withTokens.judge(request, wanted).rejection(),
+                    verdict.caller());
+        };
     }
 
     private static <T> T await(CompletionStage<T> stage) {

@@ -186,7 +186,7 @@ record SettingsService(
     private Optional<String> unknownName(String key) {
         var topology = view.current();
         var user = SettingKeys.nameIn(SettingKeys.USER_QUOTAS, key);
-        if (access == Authorizer.OPEN) {
+        if (access.isOpen()) {
             user = user.filter(name -> !name.equals(access.caller(null).name()));
         }
         return user.filter(name -> Stream.concat(topology.users().stream(), access.tokenFileUsers().stream())

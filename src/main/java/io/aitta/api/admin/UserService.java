@@ -39,7 +39,7 @@ record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth
         var response = ListUsersResponse.newBuilder()
                 .setEpoch(topology.epoch().value())
                 .addAllTokenFileUsers(access.tokenFileUsers())
-                .setAuthenticationOff(access == Authorizer.OPEN);
+                .setAuthenticationOff(access.isOpen());
         long now = System.currentTimeMillis();
         topology.users().forEach(user -> response.addUsers(listed(user, request.getHashes(), now)));
         return CompletableFuture.completedFuture(response.build());
@@ -57,13 +57,13 @@ record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth
     }
 
     /**
-     * Sends a command that changes a user. While authentication is off, only revoking is allowed: a new user would
-     * restrict nobody, and anybody could plant an administrator for the day when authentication is turned on.
+     * Sends a command that changes a user. While authentication is off, only revoking is allowed: anybody could
+     * otherwise make itself the only administrator.
      *
      * @param name the name of the user that the command changes
      */
     CompletionStage<ChangeUserResponse> change(Message command, String name, Call call) {
-        if (access == Authorizer.OPEN && !(command instanceof RevokeUserRequest)) {
+        if (access.isOpen() && !(command instanceof RevokeUserRequest)) {
             commands.check(command);
             throw ApiException.of(
                     ErrorReason.AUTHENTICATION_OFF,
@@ -86,8 +86,9 @@ record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth
 
     private ChangeUserResponse response(long epoch, String name, Message command) {
         var response = ChangeUserResponse.newBuilder().setEpoch(epoch);
-        if (access == Authorizer.OPEN) {
-            response.addWarnings("this node has no token file, so it still lets anybody do anything");
+        if (access.isOpen()) {
+            response.addWarnings(
+                    "this node has no token file and the cluster has no users, so it lets anybody do anything");
         }
         if (access.tokenFileUsers().stream().anyMatch(user -> user.getName().equals(name))) {
             response.addWarnings("the token file has a user '" + name + "' too. Its token keeps the permissions of its"

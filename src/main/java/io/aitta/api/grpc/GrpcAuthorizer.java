@@ -152,7 +152,7 @@ final class GrpcAuthorizer {
             return requireNonNull(caller, "the method requires no authentication");
         }
 
-        /** Whether the caller has a token, which may be revoked while its stream is open. */
+        /** Whether the caller may lose its permissions while its stream is open. */
         boolean isRevocable() {
             return caller != null && access != Authorizer.OPEN;
         }
@@ -182,7 +182,7 @@ final class GrpcAuthorizer {
          * @throws ApiException if the caller lacks the permission, or the quota is exhausted
          */
         Message admit(RpcPermission needed, Message request) {
-            if (access == Authorizer.OPEN && quotas.isEmpty()) {
+            if (access.isOpen() && quotas.isEmpty()) {
                 return request;
             }
             Message narrowed;

@@ -1,7 +1,5 @@
 package io.aitta.platform.security;
 
-import com.google.protobuf.ByteString;
-import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.proto.v1.User;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -9,43 +7,25 @@ import org.jspecify.annotations.Nullable;
 /** Authenticates and authorizes the requests of all ports. Thread-safe, never blocks. */
 @FunctionalInterface
 public interface Authorizer {
-    /** Allows all requests. Used if no tokens are configured. */
-    Authorizer OPEN = authorization -> new Principal() {
+    /** Allows all requests, for ever. */
+    Authorizer OPEN = new Authorizer() {
+        private final Principal anyone = new Anyone(() -> true);
+
         @Override
-        public String name() {
-            return "anyone";
+        public Principal caller(@Nullable String authorization) {
+            return anyone;
         }
 
         @Override
-        public User describe() {
-            return User.newBuilder()
-                    .setName(name())
-                    .addGrants(Role.ADMIN.word())
-                    .build();
-        }
-
-        @Override
-        public void requireKnown() {}
-
-        @Override
-        public void require(Role role, String table, ByteString key) {}
-
-        @Override
-        public boolean has(Role role, String table, ByteString key) {
+        public boolean isOpen() {
             return true;
         }
-
-        @Override
-        public KeyPrefixes keys(Role role, String table) {
-            return KeyPrefixes.ALL;
-        }
-
-        @Override
-        public void requireFlush(String table) {}
-
-        @Override
-        public void requireScripts() {}
     };
+
+    /** Whether anybody may do anything now. That can end at any time, also for the callers of open connections. */
+    default boolean isOpen() {
+        return false;
+    }
 
     /**
      * Returns the caller of a request.

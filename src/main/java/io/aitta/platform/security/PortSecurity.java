@@ -23,6 +23,6 @@ public record PortSecurity(Authorizer access, AuditLog audit, Optional<Tls> tls,
 
     /** Whether authentication is disabled because no tokens are configured. */
     public boolean isOpen() {
-        return access == Authorizer.OPEN;
+        return access.isOpen();
     }
 }

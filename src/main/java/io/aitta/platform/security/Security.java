@@ -2,7 +2,6 @@ package io.aitta.platform.security;
 
 import static java.util.Objects.requireNonNull;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.ExternalSettings;
 import io.aitta.platform.config.Settings;
@@ -47,16 +46,15 @@ public final class Security implements AutoCloseable {
 
     private final boolean insecure;
 
-    @GuardedBy("this")
-    private boolean ignoresUsers;
+    private final TokenAuthorizer tokens;
 
     private Security(SecuritySettings settings, String host, Optional<String> externalHost) {
         insecure = settings.insecure();
-        var access = settings.tokens().map(this::tokens);
+        tokens = settings.tokens().map(this::tokens).orElseGet(() -> new TokenAuthorizer(TokenFile.NONE));
+        Authorizer access = settings.tokens().isPresent() ? tokens : new OpenUntilUsers(tokens);
         var clients = settings.clientAuthorities().map(file -> new AtomicReference<>(new ClientAuthorities(file)));
         var tls = settings.tls().map(files -> tls(files, clients));
-        protection = new PortSecurity(
-                access.map(Authorizer.class::cast).orElse(Authorizer.OPEN), new AuditLog(), tls, Quotas.none());
+        protection = new PortSecurity(access, new AuditLog(), tls, Quotas.none());
         nodeTls = settings.nodeTls().map(files -> tls(files, clients));
         clients.ifPresent(this::watchClientAuthorities);
         var hosts = Stream.concat(Stream.of(host), externalHost.stream()).toList();
@@ -129,16 +127,13 @@ public final class Security implements AutoCloseable {
      * Replaces the cluster's users with those of a new topology. Until the first call, only the tokens in the token
      * file are accepted. Never blocks for long.
      */
-    public synchronized void replaceUsers(List<User> users) {
-        if (protection.access() instanceof TokenAuthorizer access) {
-            access.replaceUsers(users);
-            return;
+    public void replaceUsers(List<User> users) {
+        boolean wasOpen = protection.isOpen();
+        tokens.replaceUsers(users);
+        if (wasOpen && !protection.isOpen()) {
+            log.warn("The cluster has users, so this node requires their tokens. It has no token file, and therefore"
+                    + " rejects the tokens in other nodes' files. Set aitta.security.token-file, and restart it");
         }
-        if (!users.isEmpty() && !ignoresUsers) {
-            log.warn("The cluster has users, but this node lets anybody do anything, because it has no token file."
-                    + " Set aitta.security.token-file, and restart it");
-        }
-        ignoresUsers = !users.isEmpty();
     }
 
     private TokenAuthorizer tokens(Path file) {

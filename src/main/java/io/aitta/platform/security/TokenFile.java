@@ -26,6 +26,8 @@ import java.util.stream.Collectors;
 public final class TokenFile {
     static final int MAX_TOKENS = 1_000;
 
+    static final TokenFile NONE = new TokenFile(Map.of());
+
     static final String NO_SCRIPTS = "no-scripts";
 
     /** The option is negative, so that the lines from before release 0.6.0 keep their right. */

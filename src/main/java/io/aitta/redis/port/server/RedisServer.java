@@ -145,21 +145,22 @@ public final class RedisServer {
                         Tracking.REFRESH_INTERVAL,
                         services.tracking()::refresh,
                         system.executionContext());
-        if (!protection.isOpen()) {
-            system.scheduler()
-                    .scheduleWithFixedDelay(
-                            Principal.RECHECK_INTERVAL,
-                            Principal.RECHECK_INTERVAL,
-                            () -> {
-                                for (var client : clients.all()) {
-                                    services.permissions()
-                                            .disconnectIfRevoked(
-                                                    client, services.monitors().contains(client));
-                                }
-                                Waiter.recheckPermissions(services);
-                            },
-                            system.executionContext());
-        }
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        Principal.RECHECK_INTERVAL,
+                        Principal.RECHECK_INTERVAL,
+                        () -> {
+                            if (protection.isOpen()) {
+                                return;
+                            }
+                            for (var client : clients.all()) {
+                                services.permissions()
+                                        .disconnectIfRevoked(
+                                                client, services.monitors().contains(client));
+                            }
+                            Waiter.recheckPermissions(services);
+                        },
+                        system.executionContext());
         var commands = new PortCommands(settings.estimateDbsize());
         var dispatch = new CommandDispatcher(
                 commands.all(), services, new RequestRecorder(node.metrics(), DataCommands.TABLE));

@@ -14,6 +14,7 @@ import io.aitta.platform.config.Directories;
 import io.aitta.platform.config.DurableFile;
 import io.aitta.platform.config.LiveSettings;
 import io.aitta.platform.config.LocalPaths;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.platform.config.Settings;
 import io.aitta.platform.metrics.JournalMetrics;
@@ -314,7 +315,7 @@ final class NodeStorage implements AutoCloseable {
     }
 
     private static void moveInto(Path target, Predicate<Path> isToMove) throws IOException {
-        Files.createDirectories(target, DataDirectory.OF_OWNER);
+        OwnerOnly.createDirectories(target);
         Path parent = requireNonNull(target.getParent());
         for (Path file : list(parent, isToMove)) {
             Files.move(file, target.resolve(file.getFileName()), StandardCopyOption.ATOMIC_MOVE);

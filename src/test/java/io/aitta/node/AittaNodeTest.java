@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.contentOf;
 
 import io.aitta.Await;
+import io.aitta.Exposed;
 import io.aitta.client.AittaClient;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
+import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -56,7 +58,7 @@ class AittaNodeTest {
 
     @Test
     void aNodeKeepsItsDataAndPortsAcrossARestartAndItsDataAcrossAClose() throws Exception {
-        var builder = AittaNode.builder().dataDir(dir);
+        var builder = AittaNode.builder().dataDir(Exposed.expose(dir));
         int redisPort;
         try (var node = start(builder).awaitReady(TIMEOUT);
                 var client = clientOf(node)) {
@@ -72,11 +74,26 @@ class AittaNodeTest {
             assertThat(node.current()).isNotSameAs(before);
             assertThat(node.current().ports()).isEqualTo(before.ports());
             assertThat(greeting(client)).isEqualTo("hello");
+            client.table("default")
+                    .execute("FT.CREATE", "people", "SCHEMA", "name", "TAG")
+                    .await();
+            client.table("default").execute("HSET", "person", "name", "Ada").await();
+            Await.until("the index has files", () -> Files.exists(dir.resolve("search")));
         }
+        assertThatOtherUsersCanReadNoData();
+        // As an earlier release, or Kubernetes' fsGroup, leaves it.
+        Exposed.expose(dir);
         try (var node = start(builder.set("aitta.redis.port", redisPort)).awaitReady(TIMEOUT);
                 var client = clientOf(node)) {
             assertThat(greeting(client)).isEqualTo("hello");
         }
+        assertThatOtherUsersCanReadNoData();
+    }
+
+    private void assertThatOtherUsersCanReadNoData() throws IOException {
+        assertThat(Exposed.filesIn(dir))
+                .map(file -> dir.relativize(file).toString())
+                .isSubsetOf("lock", "node.json", "cluster-version", "fsync-probe");
     }
 
     /** A bind without {@code SO_REUSEADDR} succeeds for exactly the ports that the kernel would hand out as free. */

@@ -13,10 +13,9 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -33,9 +32,9 @@ public final class DataDirectory implements AutoCloseable {
             + " start the node with an empty one. It then gets a table from other nodes only if"
             + " they have replicas of it; any other table must come from a backup ('aitta restore'). If the store is intact, 'aitta backup salvage' makes one from it";
 
-    /** Owner-only permissions for new data directories. The default on most systems is world-readable. */
-    public static final FileAttribute<?> OF_OWNER =
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+    /** The entries with data or token hashes. Releases up to 0.6.0 created them with the permissions of the umask. */
+    private static final List<String> CONFIDENTIAL =
+            List.of("store", "journal", "search", "scratch", "cluster.bin", "topology.bin", "topology.bin.new");
 
     private static final int RECORD_VERSION = 1;
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -61,9 +60,10 @@ public final class DataDirectory implements AutoCloseable {
     public static DataDirectory open(Path path, Optional<NodeId> nodeId) {
         try {
             ClusterVersionFile.requireSupported(path);
-            Files.createDirectories(path, OF_OWNER);
+            OwnerOnly.createDirectories(path);
             FileChannel lockFile = lock(path);
             try {
+                CONFIDENTIAL.forEach(name -> OwnerOnly.restrictOrWarn(path.resolve(name)));
                 return new DataDirectory(path, identity(path, nodeId), lockFile);
             } catch (RuntimeException | IOException failure) {
                 lockFile.close();

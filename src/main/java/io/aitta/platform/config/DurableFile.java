@@ -20,7 +20,7 @@ public final class DurableFile {
     /** Writes a whole file. An existing one is replaced. */
     public static void replace(Path file, byte[] content) throws IOException {
         Path fresh = file.resolveSibling(file.getFileName() + ".new");
-        try (var out = FileChannel.open(
+        try (var out = OwnerOnly.open(
                 fresh, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
             var bytes = ByteBuffer.wrap(content);
             while (bytes.hasRemaining()) {
@@ -43,7 +43,7 @@ public final class DurableFile {
             createDirectories(directory.resolveSibling(Files.readSymbolicLink(directory)));
         } else if (!Files.isDirectory(directory)) {
             createDirectories(requireNonNull(directory.toAbsolutePath().getParent()));
-            Files.createDirectory(directory, DataDirectory.OF_OWNER);
+            OwnerOnly.createDirectories(directory);
             syncParent(directory);
         }
     }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.base.Throwables;
 import io.aitta.common.CorruptDataException;
 import io.aitta.platform.config.DurableFile;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.platform.internals.H2Engine;
 import io.aitta.platform.internals.H2File;
 import io.aitta.storage.rocksdb.Corruption;
@@ -79,6 +80,8 @@ final class H2Database implements SqlDatabase {
                 // H2 would treat a file without a complete header as a new, empty database.
                 throw corrupt("it is only " + file.size() + " bytes long", null);
             }
+            // H2 creates its file with the permissions of the umask, and the directory may be open to all.
+            OwnerOnly.restrictOrWarn(fileIn(settings.directory()));
             var connection = connect(NAME);
             engine = new H2Engine(connection);
             try {

@@ -5,9 +5,9 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.common.PartitionId;
-import io.aitta.platform.config.DataDirectory;
 import io.aitta.platform.config.DurableFile;
 import io.aitta.platform.config.FileLocks;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.platform.metrics.JournalMetrics;
 import io.aitta.storage.journal.JournalSettings.Backend;
 import io.aitta.storage.rocksdb.Corruption;
@@ -131,7 +131,7 @@ public final class Journal implements AutoCloseable {
 
     private static void lock(Path directory, Closer opened) throws IOException {
         if (!Files.isDirectory(directory)) {
-            Files.createDirectories(directory, DataDirectory.OF_OWNER);
+            OwnerOnly.createDirectories(directory);
             DurableFile.syncParent(directory);
         }
         opened.register(FileLocks.lock(

@@ -4,8 +4,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.common.collect.Iterables;
-import io.aitta.platform.config.DataDirectory;
 import io.aitta.platform.config.DurableFile;
+import io.aitta.platform.config.OwnerOnly;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -89,12 +89,13 @@ final class SegmentDirectory {
         if (!isWritable) {
             return disk.open(path, READ);
         }
+        OwnerOnly.restrictOrWarn(directory);
         renameOldSegments();
         return disk.open(path, READ, WRITE);
     }
 
     private void create(Path manifestPath) throws IOException {
-        Files.createDirectories(directory, DataDirectory.OF_OWNER);
+        OwnerOnly.createDirectories(directory);
         Segment.create(disk, pathOf(1), 1, 0).close();
         DurableFile.syncParent(directory);
         DurableFile.replace(

@@ -4,6 +4,7 @@ import io.aitta.common.CorruptDataException;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.platform.config.DataDirectory;
 import io.aitta.platform.config.FileDescriptorLimit;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.platform.config.RocksDbLibrary;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -181,7 +182,7 @@ final class Engine {
         }
         var natives = new ArrayDeque<RocksObject>();
         try {
-            Files.createDirectories(directory);
+            OwnerOnly.createDirectories(directory);
             RocksDbLibrary.load(directory);
             boolean isNew = !Files.exists(directory.resolve("CURRENT"));
             if (isNew && holdsData(directory)) {

@@ -8,18 +8,17 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import com.google.crypto.tink.StreamingAead;
 import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
 import io.aitta.platform.config.DurableFile;
+import io.aitta.platform.config.OwnerOnly;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
@@ -60,8 +59,7 @@ public final class BackupKeys {
      * @throws java.nio.file.FileAlreadyExistsException if the file exists
      */
     public static String create(Path file) throws IOException {
-        var ofOwner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-        try (var out = FileChannel.open(file, Set.of(CREATE_NEW, WRITE), ofOwner)) {
+        try (var out = OwnerOnly.open(file, CREATE_NEW, WRITE)) {
             String id = writeNewKey(out, COMMENT);
             DurableFile.syncParent(file);
             return id;

@@ -5,17 +5,16 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.platform.config.DataDirectory;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.config.DurableFile;
 import io.aitta.platform.config.FileLocks;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.backup.BackupException.Corrupt;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -84,10 +83,10 @@ record DirectoryStorage(Path root) implements BackupStorage {
     public Upload create(String name) throws IOException {
         Path file = resolve(name);
         Path part = resolve(name + ".part");
-        Files.createDirectories(file.getParent(), DataDirectory.OF_OWNER);
+        OwnerOnly.createDirectories(file.getParent());
         // An existing file is not truncated, because it may be a hard link to a file elsewhere.
         Files.deleteIfExists(part);
-        var out = FileChannel.open(part, CREATE_NEW, WRITE);
+        var out = OwnerOnly.open(part, CREATE_NEW, WRITE);
         return new Upload() {
             @Override
             public void write(byte[] bytes) throws IOException {
@@ -150,7 +149,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
     /** Creates the directory if it does not exist. */
     @Override
     public Optional<Closeable> lock(String name) throws IOException {
-        Files.createDirectories(root, DataDirectory.OF_OWNER);
+        OwnerOnly.createDirectories(root);
         return Optional.of(FileLocks.lock(
                 resolve(name),
                 byThisProcess ->

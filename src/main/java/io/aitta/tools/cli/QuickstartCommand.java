@@ -1,7 +1,7 @@
 package io.aitta.tools.cli;
 
 import io.aitta.client.Endpoint;
-import io.aitta.platform.config.DataDirectory;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CliSettings;
 import io.aitta.tools.cli.command.CommandException;
@@ -145,7 +145,7 @@ final class QuickstartCommand extends CliCommand {
         try {
             return dataDir == null
                     ? Files.createTempDirectory("aitta-quickstart-")
-                    : Files.createDirectories(dataDir.toAbsolutePath().normalize(), DataDirectory.OF_OWNER);
+                    : OwnerOnly.createDirectories(dataDir.toAbsolutePath().normalize());
         } catch (IOException e) {
             throw CommandException.badInput("--data-dir: a directory cannot be made there: " + ValueFiles.describe(e));
         }

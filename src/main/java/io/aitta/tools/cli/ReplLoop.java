@@ -1,5 +1,6 @@
 package io.aitta.tools.cli;
 
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.cli.command.CliSettings;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;
@@ -9,9 +10,8 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.jline.reader.EndOfFileException;
 import org.jline.reader.LineReader;
@@ -108,10 +108,10 @@ final class ReplLoop {
      */
     private static void keepPrivate(Path history) {
         try {
-            Files.createFile(
-                    history, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+            OwnerOnly.open(history, StandardOpenOption.CREATE, StandardOpenOption.APPEND)
+                    .close();
         } catch (IOException | UnsupportedOperationException e) {
-            // The file exists, or the file system has no such permissions, or the line reader will report the problem.
+            // The file system has no such permissions, or the line reader will report the problem.
         }
     }
 

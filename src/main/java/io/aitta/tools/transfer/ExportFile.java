@@ -1,5 +1,6 @@
 package io.aitta.tools.transfer;
 
+import io.aitta.platform.config.OwnerOnly;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -113,7 +114,7 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
 
     /** Opens the file for writing. Two exports would mix their rows in it, and both would succeed. */
     private static FileChannel lock(Path file) throws IOException {
-        var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        var channel = OwnerOnly.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         boolean isTaken;
         try {
             isTaken = channel.tryLock() == null;

@@ -2,6 +2,7 @@ package io.aitta.redis.search.lucene;
 
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.config.DurableFile;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.redis.search.indexer.Checkpoint;
 import io.aitta.redis.search.indexer.Definition;
 import io.aitta.redis.search.indexer.IndexFiles;
@@ -53,7 +54,7 @@ public final class LuceneFiles implements IndexFiles<LuceneDocuments> {
                 .putLong(next.seenIndex())
                 .putLong(next.recoveryEpoch());
         try {
-            Files.createDirectories(directory);
+            OwnerOnly.createDirectories(directory);
             // The checkpoint relies on the indexes that were created or deleted before it.
             DurableFile.syncDirectory(directory);
             DurableFile.replace(checkpoint, bytes.putInt(checksum(bytes)).array());

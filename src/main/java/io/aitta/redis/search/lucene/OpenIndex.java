@@ -1,5 +1,6 @@
 package io.aitta.redis.search.lucene;
 
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.redis.search.schema.DocumentReader;
 import io.aitta.redis.search.schema.Schema;
 import io.aitta.redis.search.schema.SchemaField;
@@ -51,7 +52,8 @@ final class OpenIndex implements Closeable {
         merges = new Merges(memory.graphMerges, graphBytes);
         // A refresh after a single write creates a tiny segment, which is usually merged before it reaches the disk.
         // The node's data directory has a lock of its own.
-        directory = new NRTCachingDirectory(FSDirectory.open(path, NoLockFactory.INSTANCE), 0.25, 1);
+        directory = new NRTCachingDirectory(
+                FSDirectory.open(OwnerOnly.createDirectories(path), NoLockFactory.INSTANCE), 0.25, 1);
         var config = new IndexWriterConfig(null)
                 .setCodec(new SchemaCodec(schema))
                 .setRAMBufferSizeMB(memory.bufferBytes / MIB)

@@ -1,5 +1,6 @@
 package io.aitta.redis.search.service;
 
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.redis.search.indexer.CrashLoopGuard.Exits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -53,7 +54,7 @@ final class ExitsFile {
                 Files.deleteIfExists(file);
             } else {
                 if (written == null) {
-                    Files.createDirectories(directory);
+                    OwnerOnly.createDirectories(directory);
                 }
                 var bytes = ByteBuffer.allocate(BYTES)
                         .put(VERSION)

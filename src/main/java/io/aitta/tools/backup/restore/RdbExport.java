@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.config.DurableFile;
 import io.aitta.platform.config.FileLocks;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.proto.v1.Table;
 import io.aitta.redis.rdb.RdbEncoder.Dialect;
 import io.aitta.tools.backup.BackupException;
@@ -13,7 +14,6 @@ import io.aitta.tools.backup.Manifest;
 import io.aitta.tools.transfer.RdbWriter;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -130,7 +130,7 @@ public final class RdbExport {
     private RdbWriter.Summary convert(List<Copy> tables) throws IOException {
         long total = tables.stream().mapToLong(copy -> copy.manifest.bytes()).sum();
         long nowMillis = source.now().toEpochMilli();
-        try (var file = FileChannel.open(unfinished, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+        try (var file = OwnerOnly.open(unfinished, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
                 var writer = new RdbWriter(
                         file,
                         plan.directory().resolve("value"),
@@ -152,11 +152,8 @@ public final class RdbExport {
     }
 
     private void publish() throws IOException {
-        if (Files.exists(plan.file)) {
-            if (!plan.overwrite) {
-                throw new IOException("it was created during the export; --overwrite replaces it");
-            }
-            Files.setPosixFilePermissions(unfinished, Files.getPosixFilePermissions(plan.file));
+        if (Files.exists(plan.file) && !plan.overwrite) {
+            throw new IOException("it was created during the export; --overwrite replaces it");
         }
         DurableFile.rename(unfinished, plan.file);
     }

@@ -2,6 +2,7 @@ package io.aitta.tools.backup.restore;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.space.Turns;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.backup.BackupCreator;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupFile;
@@ -15,7 +16,6 @@ import io.aitta.tools.transfer.Pump;
 import io.aitta.tools.transfer.Row;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -71,7 +71,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
     /** @param from at the beginning, or a checkpoint that this source {@linkplain #hasWritten has written} */
     @Override
     public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
-        Files.createDirectories(directory);
+        OwnerOnly.createDirectories(directory);
         int done = hasWritten(from) ? Integer.parseInt(cursorOf(from).substring(CURSOR.length())) : 0;
         try (var repository = BackupRepository.in(directory)) {
             var existing = repository.catalog().manifests().stream().findFirst();
@@ -94,7 +94,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
 
     /** Makes or completes the copy, for {@link #forEach}. The listener may throw to abort that. */
     public Manifest copy(Consumer<BackupProgress.State> listener) throws IOException {
-        Files.createDirectories(directory);
+        OwnerOnly.createDirectories(directory);
         try (var repository = BackupRepository.in(directory)) {
             var existing = repository.catalog().manifests().stream().findFirst();
             return existing.isPresent() ? existing.get() : copy(repository, listener);

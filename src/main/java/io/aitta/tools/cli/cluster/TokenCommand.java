@@ -69,6 +69,7 @@ final class TokenCommand extends CommandGroup {
             } catch (IllegalArgumentException wrong) {
                 throw CommandException.badInput(wrong.getMessage());
             }
+            io().keepOutputPrivate();
             return printResult(
                     "token: " + token + "\nline:  " + line,
                     () -> Json.object().put("token", token).put("line", line));

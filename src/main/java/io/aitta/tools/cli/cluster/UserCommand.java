@@ -103,6 +103,7 @@ final class UserCommand extends CommandGroup {
             if (hash != null) {
                 return printChange(what, change.apply(hash, expiresMillis));
             }
+            io().keepOutputPrivate();
             String token = Tokens.create();
             ChangeUserResponse response;
             try {

@@ -1,5 +1,6 @@
 package io.aitta.tools.cli.command;
 
+import io.aitta.platform.config.OwnerOnly;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -7,6 +8,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Map;
 
 /**
@@ -20,6 +22,15 @@ import java.util.Map;
  */
 public record IoStreams(
         InputStream in, PrintStream out, PrintStream err, Map<String, String> environment, boolean terminal) {
+    private static final PrintStream STANDARD_OUTPUT = resultsTo(new FileOutputStream(FileDescriptor.out));
+
+    /** Call this before printing a token or a table: a shell creates the file of {@code > FILE} readable by all. */
+    public void keepOutputPrivate() {
+        if (out == STANDARD_OUTPUT) {
+            OwnerOnly.restrictOrWarn(Path.of("/dev/stdout"));
+        }
+    }
+
     /** Returns whether output may have colours: at a terminal, unless NO_COLOR is set (no-color.org). */
     public boolean colours() {
         return terminal && environment.getOrDefault("NO_COLOR", "").isEmpty();
@@ -27,9 +38,8 @@ public record IoStreams(
 
     @SuppressWarnings("SystemConsoleNull") // the launcher sets jdk.console so that newer JDKs return null too
     public static IoStreams ofProcess() {
-        var out = resultsTo(new FileOutputStream(FileDescriptor.out));
         var err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
-        return new IoStreams(System.in, out, err, System.getenv(), System.console() != null);
+        return new IoStreams(System.in, STANDARD_OUTPUT, err, System.getenv(), System.console() != null);
     }
 
     /**

@@ -1,11 +1,17 @@
 package io.aitta.tools.cli.command;
 
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.common.SizeLimits;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.cli.text.Text;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.channels.Channels;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -57,8 +63,8 @@ public final class ValueFiles {
     }
 
     public static void write(Path file, ByteString value) {
-        try {
-            Files.write(file, value.toByteArray());
+        try (var out = Channels.newOutputStream(OwnerOnly.open(file, CREATE, WRITE, TRUNCATE_EXISTING))) {
+            value.writeTo(out);
         } catch (IOException e) {
             throw CommandException.badInput(
                     "file " + Text.quote(file.toString()) + " cannot be written: " + describe(e));

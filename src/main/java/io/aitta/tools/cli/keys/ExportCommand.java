@@ -212,6 +212,7 @@ final class ExportCommand extends CliCommand {
 
     private @Nullable ExportFile open(RowFormat format, boolean resume) throws IOException {
         if (transfer.isPipe()) {
+            io().keepOutputPrivate();
             return ExportFile.to(io().out(), format);
         }
         Path path = transfer.path();

@@ -3,8 +3,8 @@ package io.aitta.tools.cli.node;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.client.Endpoint;
 import io.aitta.platform.config.ChildJvmOptions;
-import io.aitta.platform.config.DataDirectory;
 import io.aitta.platform.config.Directories;
+import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ValueFiles;
 import io.grpc.ManagedChannel;
@@ -107,7 +107,7 @@ public final class LocalCluster implements AutoCloseable {
         words.addAll(command);
         words.addAll(node.serveArguments(plans));
         try {
-            Files.createDirectories(node.log().getParent(), DataDirectory.OF_OWNER);
+            OwnerOnly.createDirectories(node.log().getParent());
             Process process = new ProcessBuilder(ChildJvmOptions.withOneCollector(words, System.getenv()))
                     .redirectErrorStream(true)
                     .redirectOutput(Redirect.appendTo(node.log().toFile()))

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
+import io.aitta.Exposed;
 import io.aitta.redis.port.RealRedis;
 import io.aitta.redis.port.RealRedis.Current;
 import io.aitta.redis.port.RespClient;
@@ -159,7 +160,9 @@ class RdbExportTest extends LiveImportFixture {
         redis.call("SELECT", "13");
         assertThat(redis.call("DBSIZE")).isEqualTo(3L);
 
+        Exposed.expose(file());
         succeed("-t 13 " + export("--overwrite --prefix a --tag t"));
+        assertThat(Exposed.filesIn(file())).isEmpty();
         assertThat(load(Current.REDIS_8).call("KEYS", "*")).isEqualTo(List.of("a{t}"));
 
         run("FT.CREATE index SCHEMA name TAG");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.base.Suppliers;
 import com.google.protobuf.ByteString;
+import io.aitta.Exposed;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
@@ -277,8 +278,11 @@ class TransferCommandsTest extends SingleNodeFixture {
         assertThat(shell.run("export", file, "--resume").out()).startsWith("exported 28 rows");
         assertThat(shell.run("export", file, "--resume").err()).contains("is complete; there is nothing to resume");
         assertThat(shell.run("export", file).err()).contains("exists already; add --overwrite to replace it");
+        assertThat(Exposed.filesIn(Path.of(file))).isEmpty();
+        Exposed.expose(Path.of(file));
         assertThat(shell.run("export", file, "--overwrite").status()).isZero();
         assertThat(Files.readAllLines(Path.of(file))).hasSize(28);
+        assertThat(Exposed.filesIn(Path.of(file))).isEmpty();
     }
 
     @Test

@@ -20,7 +20,9 @@ import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.redis.pubsub.PubSub;
+import io.aitta.storage.rocksdb.Store;
 import java.time.Duration;
+import java.util.OptionalLong;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 
@@ -45,6 +47,7 @@ public record DataPlane(
         var health = environment.health();
         var data = environment.network().data();
         var placements = services.placements();
+        newestWriteMillis(environment.disk().store()).ifPresent(clock::startAfter);
 
         var requests = new RequestTransport(data, replicas, clock, environment.entities()::tell);
         var calls = new NodeRpcClient(self, health, system);
@@ -89,6 +92,14 @@ public record DataPlane(
 
     public NodeAgentClient agents() {
         return new NodeAgentClient(wiring.self(), calls);
+    }
+
+    private static OptionalLong newestWriteMillis(Store store) {
+        return store.partitions().stream()
+                .flatMap(partition -> store.find(partition).stream())
+                .mapToLong(replica -> replica.applyState().getTimestampMillis())
+                .filter(millis -> millis > 0)
+                .max();
     }
 
     private static PartitionRouter newRouter(

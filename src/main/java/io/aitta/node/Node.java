@@ -20,6 +20,7 @@ import io.aitta.platform.internals.LibraryVersions;
 import io.aitta.redis.port.push.KeyspaceEvents;
 import io.aitta.redis.search.service.SearchService;
 import io.aitta.storage.rocksdb.DiskSpace;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -27,6 +28,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.cluster.typed.Cluster;
@@ -53,6 +55,7 @@ final class Node implements AutoCloseable {
         lifecycle = base.lifecycle();
         lostFiles = LostFileRecovery.open(base);
         link = ClusterLink.open(base);
+        followMembers(base, link);
         var cluster = followClusterFacts(base, link);
         var disk = new NodeDisk(base, cluster);
         var data = startDataPlane(base, link, disk, cluster, orchestrator);
@@ -158,6 +161,14 @@ final class Node implements AutoCloseable {
         var threads = system.dispatchers().lookup(DispatcherSelector.blocking());
         system.scheduler().scheduleWithFixedDelay(SearchService.SWEEP, SearchService.SWEEP, search::sweep, threads);
         return search;
+    }
+
+    /** The members of the topology vote on the time, not those of Pekko Cluster, which leave out the nodes that are down. */
+    private static void followMembers(NodeBase base, ClusterLink link) {
+        var clock = base.resources().clock();
+        base.opened(link.view()
+                .subscribe(topology -> clock.setMembers(
+                        topology.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet()))));
     }
 
     private static Supplier<ClusterFacts> followClusterFacts(NodeBase base, ClusterLink link) {

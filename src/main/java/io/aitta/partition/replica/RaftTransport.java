@@ -104,7 +104,6 @@ public final class RaftTransport {
             // Quarantine the stuck requests before notifying the replicas. Otherwise a replica could take over from a
             // stuck primary, run the same request, and get stuck too.
             stalls.stuck().quarantine(health.stuckReplicas());
-            clock.retain(health.nodes());
             roundTrips.retain(health.nodes());
             if (!node.equals(health.self())) {
                 replicas.tellReachability(node, health.isReachable(node));
@@ -192,11 +191,10 @@ public final class RaftTransport {
     }
 
     private void sendBatch(NodeId to, List<Envelope> envelopes) {
-        long millis = clock.ownMillis();
         long nanos = clock.nanos();
         long echo = roundTrips.echoFor(to, nanos);
         var space = disks.of(self);
-        network.accept(to, new MessageBatch(self, to, millis, nanos, echo, space, List.copyOf(envelopes)));
+        network.accept(to, new MessageBatch(self, to, clock.reading(), nanos, echo, space, List.copyOf(envelopes)));
     }
 
     /** Delivers a batch from another node to the local replicas. */
@@ -206,7 +204,7 @@ public final class RaftTransport {
             return;
         }
         roundTrips.heard(batch, clock.nanos());
-        clock.heard(batch.from(), batch.sentMillis());
+        clock.heard(batch);
         disks.heard(batch.from(), batch.space());
         Round.run(() -> {
             for (var envelope : batch.envelopes()) {

@@ -11,7 +11,7 @@ import java.util.List;
 /**
  * The Raft messages that one node sends to another at one time, for any partitions. {@link PeerCodec} encodes it.
  *
- * @param sentMillis the sender's own wall clock, in Unix milliseconds
+ * @param clocks the sender's clocks
  * @param sentNanos the sender's monotonic clock; 0 if the sender does not measure {@link RoundTrips}
  * @param echoNanos the {@code sentNanos} of the last batch that the sender has received from the receiver, plus the time
  *     since that batch arrived; 0 if there is none
@@ -20,7 +20,7 @@ import java.util.List;
 public record MessageBatch(
         NodeId from,
         NodeId to,
-        long sentMillis,
+        NodeClock.Reading clocks,
         long sentNanos,
         long echoNanos,
         DiskSpace space,

@@ -52,7 +52,8 @@ public final class PeerCodec {
                 .setRecordVersion(RECORD_VERSION)
                 .setFromNode(batch.from().value())
                 .setToNode(batch.to().value())
-                .setSentMillis(batch.sentMillis())
+                .setSentMillis(batch.clocks().wallMillis())
+                .setConfirmedMillis(batch.clocks().confirmedMillis())
                 .setSentNanos(batch.sentNanos())
                 .setEchoNanos(batch.echoNanos())
                 .setSpace(PeerBatchRecord.DiskSpace.valueOf(batch.space().name()));
@@ -90,7 +91,7 @@ public final class PeerCodec {
         return new MessageBatch(
                 new NodeId(record.getFromNode()),
                 new NodeId(record.getToNode()),
-                record.getSentMillis(),
+                new NodeClock.Reading(record.getSentMillis(), record.getConfirmedMillis()),
                 record.getSentNanos(),
                 record.getEchoNanos(),
                 record.getSpace() == PeerBatchRecord.DiskSpace.UNRECOGNIZED

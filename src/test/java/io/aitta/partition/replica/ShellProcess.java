@@ -109,13 +109,14 @@ final class ShellProcess {
         virtual = new VirtualProcess(world.time, world.random);
         resources = NodeResources.create(
                 DataCommands.TABLE,
-                new NodeClock(this::wallMillis, this::nanos),
+                new NodeClock(this::wallMillis, this::nanos, ShellClocks.STEP_DELAY),
                 new HeapBudget(this::heapLimit),
                 world.hasColdReads ? new SimulatedColdReads(world, virtual) : FakeReplicas.fastDisk(),
                 new Corruption());
         replicas = resources.replicas();
         retention = newRetention();
         store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
+        resources.clock().setMembers(world.ids());
         Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, world.incomingFileBytes);
         var disks = new HealthMonitor.Disks(resources.stalls()::fault, () -> 0, () -> STALL);
         health = new HealthMonitor(id, number, disks, address -> {}, this::nanos);
@@ -275,6 +276,7 @@ final class ShellProcess {
     private long wallMillis() {
         return 1_700_000_000_000L
                 + node.clockAheadMillis
+                + world.clocks.errorMillisOf(node)
                 + TimeUnit.NANOSECONDS.toMillis(world.time.nanos() - wallIsWrongByNanos);
     }
 

@@ -85,6 +85,14 @@ class ShellSimulationTest {
         Seeds.each(seed -> run(seed, ShellBug.NONE, "plain", world -> world.hasPlainClients = true));
     }
 
+    @Test
+    @Simulator(minSeeds = 2, weight = 2)
+    void wrongClocksChangeNoResult() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "clocks", world -> {
+            world.clocks.faults = seed % 3 == 0 ? ShellClocks.Faults.ALL_STEP : ShellClocks.Faults.ONE_WRONG;
+        }));
+    }
+
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
     @Test
     void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {

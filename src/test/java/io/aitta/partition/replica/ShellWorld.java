@@ -62,6 +62,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     final boolean hasLargeValues;
 
     final ShellNetwork network;
+    final ShellClocks clocks;
     final ShellOrchestrator orchestrator;
     final ShellSnapshots snapshots = new ShellSnapshots(this);
     final History history = new History(time::nanos);
@@ -120,6 +121,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         super(new Random(seed), trace);
         this.planted = planted;
         this.directory = directory;
+        clocks = new ShellClocks(this, seed);
         for (int i = 1; i <= 3; i++) {
             var id = new NodeId("n" + i);
             nodes.put(id, new ShellNode(id, this));
@@ -131,6 +133,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     /** @throws AssertionError telling what went wrong */
     void run() {
+        clocks.begin();
         nodes.values().forEach(ShellNode::start);
         orchestrator.startReconciler();
         startClients();
@@ -315,7 +318,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     void stopFaults() {
         trace("quiet phase, after %d tasks", tasks);
         isQuiet = true;
-
+        clocks.setRight();
         for (var node : nodes.values()) {
             node.disk().hang(0);
             node.disk().fail(0);
@@ -408,8 +411,10 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
                 || LockedKeys.holdsAny(replica.applyState().getLocks())) {
             throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
         }
-        // Plain clients leave request ids and locks, which expire later.
-        if (replica.nextExpiryMillis().stream().anyMatch(millis -> !hasPlainClients || millis < nowMillis() - 1_000)) {
+        // Plain clients leave request ids and locks, which expire later. So do keys that were written under a wrong
+        // clock.
+        boolean mayKeepSome = hasPlainClients || clocks.faults != ShellClocks.Faults.NONE;
+        if (replica.nextExpiryMillis().stream().anyMatch(millis -> !mayKeepSome || millis < nowMillis() - 1_000)) {
             throw failed(partition.id() + " on " + node.id + " has kept an expired key");
         }
         return replica.applyState().getAppliedIndex() + " " + ShellSnapshots.digestOf(replica);

@@ -21,12 +21,20 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("slow")
 class WrongClockTest extends LiveGroup {
     private static final long HOUR = TimeUnit.HOURS.toMillis(1);
-    private static final long ALLOWED_ERROR = TimeUnit.SECONDS.toMillis(5);
+    private static final long ALLOWED_ERROR = TimeUnit.SECONDS.toMillis(2);
 
     @ParameterizedTest(name = "wrong by {0} days; one node is down: {1}")
     @CsvSource({"365, false", "365, true", "-365, true"})
     void noKeyExpiresEarlyOrLate(int days, boolean isOneDown) {
         start(N1, N2, N3);
+        for (var node : nodes) {
+            node.resources.clock().setMembers(Set.of(N1, N2, N3));
+        }
+        for (var node : nodes) {
+            node.await(
+                    "it has a confirmed time",
+                    () -> node.resources.clock().reading().confirmedMillis() != 0);
+        }
         var primary = primary().orElseThrow();
         long begin = System.currentTimeMillis();
         primary.write(P, setForAnHour("before"));
@@ -36,8 +44,6 @@ class WrongClockTest extends LiveGroup {
             nodes.remove(down);
             down.close();
             primary.await("it misses " + down.id, () -> !primary.health.isReachable(down.id));
-            // As when the node has left the cluster's membership: the primary knows only one clock besides its own.
-            primary.resources.clock().retain(Set.of(primary.id, otherThan(primary).id));
         }
 
         primary.clockErrorMillis = TimeUnit.DAYS.toMillis(days);

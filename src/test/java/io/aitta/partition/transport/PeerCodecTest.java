@@ -30,7 +30,7 @@ class PeerCodecTest {
         var envelopes = List.of(messages).stream()
                 .map(message -> new MessageBatch.Envelope(new PartitionId("t", 3, 1), message))
                 .toList();
-        return new MessageBatch(N1, N2, 1_000, 0, 0, DiskSpace.ENOUGH, envelopes);
+        return new MessageBatch(N1, N2, new NodeClock.Reading(1_000, 0), 0, 0, DiskSpace.ENOUGH, envelopes);
     }
 
     @Test
@@ -47,7 +47,7 @@ class PeerCodecTest {
     @Test
     void aBatchWithoutEnvelopesCarriesTheFreeSpace() {
         for (var space : DiskSpace.values()) {
-            var said = new MessageBatch(N1, N2, 1_000, 7, -8, space, List.of());
+            var said = new MessageBatch(N1, N2, new NodeClock.Reading(1_000, 2_000), 7, -8, space, List.of());
             assertThat(PeerCodec.decode(PeerCodec.encode(said))).isEqualTo(said);
         }
     }

@@ -476,6 +476,12 @@ class PeerConnectionsTest {
         var append = new PeerMessage.Append(
                 new Term(3), number, 0, LogIndex.ZERO, LogIndex.ZERO, Term.ZERO, entries, LogIndex.ZERO);
         return new MessageBatch(
-                N1, N2, number, 0, 0, DiskSpace.ENOUGH, List.of(new Envelope(new PartitionId("t", 1, 0), append)));
+                N1,
+                N2,
+                new NodeClock.Reading(number, 0),
+                0,
+                0,
+                DiskSpace.ENOUGH,
+                List.of(new Envelope(new PartitionId("t", 1, 0), append)));
     }
 }

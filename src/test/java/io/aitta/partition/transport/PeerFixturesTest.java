@@ -146,7 +146,13 @@ class PeerFixturesTest {
         for (Object message : samples.allOf(PeerMessage.class)) {
             var envelope = new MessageBatch.Envelope(new PartitionId("t", 3, 1), (PeerMessage) message);
             var batch = new MessageBatch(
-                    new NodeId("n1"), new NodeId("n2"), 1_000, 0, 0, DiskSpace.ENOUGH, List.of(envelope));
+                    new NodeId("n1"),
+                    new NodeId("n2"),
+                    new NodeClock.Reading(1_000, 0),
+                    0,
+                    0,
+                    DiskSpace.ENOUGH,
+                    List.of(envelope));
             lines.add(RAFT + " " + HEX.formatHex(PeerCodec.encode(batch)));
         }
         lines.add(HEARTBEAT + " " + HEX.formatHex(PeerCodec.encode((Heartbeat) samples.of(Heartbeat.class), null)));

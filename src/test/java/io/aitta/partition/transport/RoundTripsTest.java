@@ -86,6 +86,7 @@ class RoundTripsTest {
     }
 
     private static MessageBatch batch(NodeId from, long sentNanos, long echoNanos) {
-        return new MessageBatch(from, SELF, 0, sentNanos, echoNanos, DiskSpace.ENOUGH, List.of());
+        return new MessageBatch(
+                from, SELF, new NodeClock.Reading(0, 0), sentNanos, echoNanos, DiskSpace.ENOUGH, List.of());
     }
 }

@@ -21,7 +21,8 @@ public final class WireSizes {
     }
 
     public static int of(NodeId from, NodeId to, List<MessageBatch.Envelope> envelopes) {
-        var batch = new MessageBatch(from, to, WALL_MILLIS, 1, 1, DiskSpace.ENOUGH, envelopes);
+        var batch =
+                new MessageBatch(from, to, new NodeClock.Reading(WALL_MILLIS, 0), 1, 1, DiskSpace.ENOUGH, envelopes);
         return PeerFrames.frame(PeerFrames.Type.BATCH, PeerCodec.encode(batch)).size();
     }
 

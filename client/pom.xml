@@ -95,6 +95,7 @@
             <include>io/aitta/common/Backoff.*</include>
             <include>io/aitta/common/KeyFiles.*</include>
             <include>io/aitta/common/KeyHash.*</include>
+            <include>io/aitta/common/Plaintext.*</include>
             <include>io/aitta/common/Slot*</include>
             <include>io/aitta/common/TrustFile.*</include>
             <include>io/aitta/common/Zones.*</include>
@@ -140,6 +141,7 @@
                 <include>io/aitta/common/Backoff.*</include>
                 <include>io/aitta/common/KeyFiles.*</include>
                 <include>io/aitta/common/KeyHash.*</include>
+                <include>io/aitta/common/Plaintext.*</include>
                 <include>io/aitta/common/Slot*</include>
                 <include>io/aitta/common/TrustFile.*</include>
                 <include>io/aitta/common/Zones.*</include>

@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { setMaxListeners } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { BlockList, isIP } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import * as grpc from '@grpc/grpc-js';
@@ -23,6 +24,8 @@ export interface ConnectOptions {
   serverName?: string;
   /** An access token, or a function that returns the current one. */
   token?: string | (() => string);
+  /** Whether the token may be sent without TLS to other hosts than localhost and loopback addresses, and through a proxy. */
+  allowPlaintextCredentials?: boolean;
 }
 
 const PROTO = fileURLToPath(new URL('../proto/', import.meta.url));
@@ -79,15 +82,23 @@ export class Connection {
       return { host, port };
     });
     if (hosts.length === 0) throw new TypeError('give at least one endpoint');
+    const exposed = isConfinedToLoopback(options) && hosts.find(({ host }) => !isLoopback(host));
+    if (exposed) {
+      throw new TypeError(
+        `the token would be sent to ${exposed.host}:${exposed.port} without TLS; set tls, or allowPlaintextCredentials if nobody else can read this network`,
+      );
+    }
     return new Connection(await target(hosts), options.serverName ?? hosts[0].host, hosts[0].port, options);
   }
 
-  private constructor(target: string, name: string, port: string, { timeoutMs = 30_000, tls, token }: ConnectOptions) {
+  private constructor(target: string, name: string, port: string, settings: ConnectOptions) {
+    const { timeoutMs = 30_000, tls, token } = settings;
     const [ca, key, cert] = typeof tls === 'object' ? [tls.ca, tls.key, tls.cert].map((pem) => (pem === undefined ? null : Buffer.from(pem))) : [];
     const credentials = tls ? grpc.credentials.createSsl(ca, key, cert) : grpc.credentials.createInsecure();
     const options = {
       ...CHANNEL_OPTIONS,
       'grpc.default_authority': `${name}:${port}`,
+      ...(isConfinedToLoopback(settings) && { 'grpc.enable_http_proxy': 0 }),
       ...(tls && { 'grpc.ssl_target_name_override': name.replace(/^\[|]$/g, '') }),
     };
     this.#kv = new grpc.Client(target, credentials, options);
@@ -195,6 +206,19 @@ export class Connection {
     signals.forEach((each) => each?.addEventListener('abort', cancel));
     return () => signals.forEach((each) => each?.removeEventListener('abort', cancel));
   }
+}
+
+function isConfinedToLoopback({ token, tls, allowPlaintextCredentials }: ConnectOptions): boolean {
+  return Boolean(token) && !tls && allowPlaintextCredentials !== true;
+}
+
+/** No name is resolved, because its address could change later. */
+function isLoopback(host: string): boolean {
+  const address = host.replace(/^\[|]$/g, '');
+  const loopback = new BlockList();
+  loopback.addSubnet('127.0.0.0', 8);
+  loopback.addAddress('::1', 'ipv6');
+  return address.toLowerCase() === 'localhost' || (isIP(address) !== 0 && loopback.check(address, isIP(address) === 4 ? 'ipv4' : 'ipv6'));
 }
 
 /** A gRPC target is one DNS name or a list of addresses of one family, so several names are resolved here. */

@@ -1,5 +1,6 @@
 """What the blocking and the asyncio client share: channel settings, encodings, errors and the state of streams."""
 
+import ipaddress
 import math
 import random
 import socket
@@ -79,6 +80,21 @@ def split_endpoints(endpoints: str | Sequence[str]) -> list[tuple[str, int]]:
     if not result:
         raise ValueError("give at least one endpoint")
     return result
+
+
+def confine_to_loopback(endpoints: list[tuple[str, int]]) -> list[tuple[str, str | int]]:
+    """The channel options for a token without TLS. No name is resolved, because its address could change later."""
+    for host, port in endpoints:
+        try:
+            is_loopback = host.lower() == "localhost" or ipaddress.ip_address(host.strip("[]")).is_loopback
+        except ValueError:
+            is_loopback = False
+        if not is_loopback:
+            raise ValueError(
+                f"the token would be sent to {host}:{port} without TLS; set tls,"
+                " or allow_plaintext_credentials=True if nobody else can read this network"
+            )
+    return [("grpc.enable_http_proxy", 0)]
 
 
 def target(endpoints: list[tuple[str, int]]) -> str:

@@ -41,6 +41,8 @@ class Client:
     token: an access token, or a function that returns the current one without blocking.
     certificate: the paths of two PEM files, a client certificate and its key, which identify the user if there is no
         token. Implies TLS. They are read once, so create a new client when the certificate has been renewed.
+    allow_plaintext_credentials: whether the token may be sent without TLS to other hosts than localhost and loopback
+        addresses, and through a proxy.
     """
 
     def __init__(
@@ -52,17 +54,21 @@ class Client:
         server_name: str | None = None,
         token: str | Callable[[], str] | None = None,
         certificate: tuple[str | os.PathLike[str], str | os.PathLike[str]] | None = None,
+        allow_plaintext_credentials: bool = False,
     ) -> None:
         hosts = core.split_endpoints(endpoints)
-        target = core.target(hosts)
         options = [*core.CHANNEL_OPTIONS, ("grpc.default_authority", f"{server_name or hosts[0][0]}:{hosts[0][1]}")]
+        is_plaintext = tls is False and not certificate
+        if token and is_plaintext and not allow_plaintext_credentials:
+            options += core.confine_to_loopback(hosts)
+        target = core.target(hosts)
 
         trusted = None if isinstance(tls, bool) else Path(tls).read_bytes()
         chain, key = [Path(file).read_bytes() for file in certificate] if certificate else (None, None)
         self._channels: list[Any] = []
 
         def open_channel(*more: tuple[str, int]) -> Any:
-            if tls is False and not certificate:
+            if is_plaintext:
                 channel = runtime.insecure_channel(target, [*options, *more])
             else:
                 credentials = grpc.ssl_channel_credentials(trusted, key, chain)

@@ -167,6 +167,12 @@ test('closing releases locks and ends watches', async () => {
   deepEqual([lease.held, await table.election('closed').leader()], [false, null]);
 });
 
+test('a token without TLS stays on loopback', async () => {
+  for (const host of ['192.0.2.1', '127.0.0.1.invalid', '[2001:db8::1]']) await rejects(aitta.connect([NODE, `${host}:7400`], { token: () => 'secret' }), /without TLS/);
+  await (await aitta.connect([NODE, DEAD, '[::1]:7400'], { token: 'secret' })).close();
+  await (await aitta.connect('192.0.2.1:7400', { token: 'secret', allowPlaintextCredentials: true })).close();
+});
+
 test('errors', async (t) => {
   async function tableOf(endpoint, options) {
     const other = await aitta.connect(endpoint, options);

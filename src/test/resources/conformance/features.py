@@ -131,6 +131,12 @@ class Blocking(unittest.TestCase):
             self.assertRaises(aitta.ClosedError, next, watch)
         self.assertIsNone(self.table.election("closed").leader())
 
+    def test_a_token_without_tls_stays_on_loopback(self):
+        for host in "192.0.2.1", "127.0.0.1.invalid", "[2001:db8::1]":
+            self.assertRaisesRegex(ValueError, "without TLS", aitta.Client, [NODE, host + ":7400"], token=lambda: "secret")
+        aitta.Client([NODE, DEAD, "[::1]:7400"], token="secret").close()
+        aitta.Client("192.0.2.1:7400", token="secret", allow_plaintext_credentials=True).close()
+
     def test_errors(self):
         self.assertRaises(aitta.NotFoundError, self.client.table("missing").get, "k")
         with aitta.Client(NODE, tls=os.environ["CA"], token=lambda: os.environ["READER"]) as reader:

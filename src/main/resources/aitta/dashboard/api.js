@@ -8,7 +8,10 @@ const LASTING_MILLIS = 30_000;
 /** A feed spends at most 1/SHARE of its time in requests, so a large topology is polled less often. */
 const SHARE = 5;
 
-let token = remembered();
+/** A secure context is a page from https or from loopback. */
+export const maySendToken = isSecureContext || new URLSearchParams(location.search).has('allow-plaintext-credentials');
+
+let token = maySendToken ? remembered() : '';
 
 function remembered() {
   try {

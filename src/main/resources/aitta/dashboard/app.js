@@ -1,6 +1,6 @@
 // The entry point: polls the node, and passes its responses to the views.
 
-import { denies, Feed, hasToken, useToken } from './api.js';
+import { denies, Feed, hasToken, maySendToken, useToken } from './api.js';
 import { Balance, ranked } from './balance.js';
 import { GAP_MILLIS, LineChart, marksLegend, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
@@ -433,7 +433,10 @@ function showProblems() {
 
 let asked = false;
 const dialog = byId('token-dialog');
-const WHY = byId('token-why').textContent;
+const WHY = maySendToken
+  ? byId('token-why').textContent
+  : 'A token would be sent without TLS. Open this page over https, or add ?allow-plaintext-credentials to its address if nobody else can read this network.';
+byId('token-input').disabled = !maySendToken;
 
 function askForToken(why) {
   asked = true;

@@ -264,8 +264,8 @@ public final class AittaClient implements AutoCloseable {
         }
 
         /**
-         * Sends a token with every call, as {@code authorization: Bearer}. It is never printed. Enable TLS as well, or
-         * the token is sent in plaintext.
+         * Sends a token with every call, as {@code authorization: Bearer}. It is never printed. Without TLS, the client
+         * uses only nodes on loopback: see {@link #allowPlaintextCredentials}.
          *
          * @param token printable ASCII characters without spaces
          */
@@ -284,6 +284,15 @@ public final class AittaClient implements AutoCloseable {
          */
         public Builder tokenSource(Supplier<String> source) {
             credentials = credentials.withTokenSource(source);
+            return this;
+        }
+
+        /**
+         * Allows sending the token without TLS to other hosts than {@code localhost} and loopback addresses, and through a
+         * proxy. Whoever can read that network can then use the token.
+         */
+        public Builder allowPlaintextCredentials() {
+            credentials = credentials.allowingPlaintext();
             return this;
         }
 
@@ -365,9 +374,17 @@ public final class AittaClient implements AutoCloseable {
             return this;
         }
 
+        /** @throws IllegalStateException if there is no endpoint, or the token would be sent to one in plaintext */
         public AittaClient build() {
             if (endpoints.isEmpty()) {
                 throw new IllegalStateException("a client needs at least one endpoint");
+            }
+            for (var endpoint : endpoints) {
+                if (!credentials.mayBeSentTo(endpoint)) {
+                    throw new IllegalStateException(
+                            "the token would be sent to " + endpoint + " without TLS; call tls(),"
+                                    + " or allowPlaintextCredentials() if nobody else can read this network");
+                }
             }
             return new AittaClient(this);
         }

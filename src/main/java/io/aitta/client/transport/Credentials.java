@@ -1,7 +1,9 @@
 package io.aitta.client.transport;
 
 import io.aitta.client.AittaException;
+import io.aitta.client.Endpoint;
 import io.aitta.common.KeyFiles;
+import io.aitta.common.Plaintext;
 import io.aitta.common.TrustFile;
 import io.aitta.proto.v1.ErrorReason;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
@@ -11,13 +13,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** The TLS settings and the token of a client. Thread-safe. Never prints the token. */
 public final class Credentials {
-    public static final Credentials NONE = new Credentials(null, null, null, null);
+    public static final Credentials NONE = new Credentials(null, null, null, null, false);
 
     private static final Duration ROTATION_GRACE_PERIOD = Duration.ofMinutes(2);
 
@@ -32,11 +35,15 @@ public final class Credentials {
     /** Null if the client has no certificate. */
     private final @Nullable KeyFiles certificate;
 
+    private final boolean allowsPlaintext;
+
     private Credentials(
             @Nullable SslContext tls,
             @Nullable TrustFile trusted,
             @Nullable KeyFiles certificate,
-            @Nullable Token token) {
+            @Nullable Token token,
+            boolean allowsPlaintext) {
+        this.allowsPlaintext = allowsPlaintext;
         this.tls = tls;
         this.trusted = trusted;
         this.certificate = certificate;
@@ -67,7 +74,7 @@ public final class Credentials {
             context.keyManager(own);
         }
         try {
-            return new Credentials(context.build(), trust, own, token);
+            return new Credentials(context.build(), trust, own, token, allowsPlaintext);
         } catch (SSLException e) {
             throw new IllegalArgumentException("TLS cannot be set up: " + e.getMessage(), e);
         }
@@ -75,12 +82,28 @@ public final class Credentials {
 
     /** @param token printable ASCII characters without spaces; sent with every call */
     public Credentials withToken(String token) {
-        return new Credentials(tls, trusted, certificate, new Token(() -> token, Duration.ZERO, System::nanoTime));
+        return new Credentials(
+                tls, trusted, certificate, new Token(() -> token, Duration.ZERO, System::nanoTime), allowsPlaintext);
     }
 
     /** @param source called now, and whenever a node rejects the token */
     public Credentials withTokenSource(Supplier<String> source) {
-        return new Credentials(tls, trusted, certificate, new Token(source, ROTATION_GRACE_PERIOD, System::nanoTime));
+        return new Credentials(
+                tls, trusted, certificate, new Token(source, ROTATION_GRACE_PERIOD, System::nanoTime), allowsPlaintext);
+    }
+
+    /** Lifts the rule of {@link Plaintext}. */
+    public Credentials allowingPlaintext() {
+        return new Credentials(tls, trusted, certificate, token, true);
+    }
+
+    /** Whether the client may send requests to this node: see {@link Plaintext}. */
+    public boolean mayBeSentTo(Endpoint node) {
+        return !isConfinedToLoopback() || Plaintext.isLoopback(node.host());
+    }
+
+    private boolean isConfinedToLoopback() {
+        return token != null && tls == null && !allowsPlaintext;
     }
 
     /** The token that new calls get; empty if there is none. */
@@ -98,7 +121,12 @@ public final class Credentials {
                 : failure;
     }
 
-    void applyTo(NettyChannelBuilder channel) {
+    void applyTo(NettyChannelBuilder channel, Endpoint node, Executor executor) {
+        if (!mayBeSentTo(node)) {
+            channel.intercept(new BlockedEndpoint("the token would be sent to it without TLS", executor));
+        } else if (isConfinedToLoopback()) {
+            channel.proxyDetector(address -> null);
+        }
         if (tls == null) {
             channel.usePlaintext();
         } else {

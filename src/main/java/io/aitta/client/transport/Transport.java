@@ -311,7 +311,7 @@ public final class Transport implements AutoCloseable {
         channel.executor(executor)
                 .maxInboundMessageSize(MAX_INBOUND_BYTES)
                 .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS);
-        credentials.applyTo(channel);
+        credentials.applyTo(channel, node, executor);
         channel.intercept(interceptors);
         eventLoops.applyTo(channel);
         return channel;

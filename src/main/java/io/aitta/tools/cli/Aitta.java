@@ -29,6 +29,8 @@ import picocli.CommandLine.IVersionProvider;
             "  AITTA_TOKEN_FILE  the default of --token-file",
             "  AITTA_CLIENT_CERT the default of --client-cert",
             "  AITTA_CLIENT_KEY  the default of --client-key",
+            "  AITTA_ALLOW_PLAINTEXT_CREDENTIALS",
+            "                    true: as --allow-plaintext-credentials",
             "  AITTA_JAVA_OPTS   options for the Java VM of every node (serve, quickstart), e.g. -Xmx2g",
             "  AITTA_LOG_FORMAT  the log format of a node (serve): plain (the default) or json",
             "",

@@ -8,7 +8,9 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.KeyFiles;
 import io.aitta.common.OutsideText;
+import io.aitta.common.Plaintext;
 import io.aitta.kv.types.Element;
+import io.aitta.platform.config.ConfigException;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.Topology;
@@ -102,7 +104,9 @@ final class RedisPrompt implements AutoCloseable {
         var topology = admin.getTopology(GetTopologyRequest.getDefaultInstance());
         for (String endpoint : redisEndpoints(topology)) {
             try {
-                socket = RedisAddress.parse(scheme + endpoint, token, ca).openSocket(certificate);
+                socket = RedisAddress.parse(scheme + endpoint, token, ca)
+                        .allowingPlaintext(security.allowsPlaintext())
+                        .openSocket(certificate);
                 in = new BufferedInputStream(socket.getInputStream());
                 // Check the cluster id. If the user reaches the cluster through a forwarded port, an advertised address
                 // may lead to some other server on this machine.
@@ -114,6 +118,8 @@ final class RedisPrompt implements AutoCloseable {
                     return;
                 }
                 problem = endpoint + " leads to another server";
+            } catch (ConfigException plaintext) {
+                problem = Plaintext.rejection("the token", endpoint, "add --ca or --tls");
             } catch (IOException | JedisException e) {
                 problem = Throwables.getRootCause(e).getMessage();
             }

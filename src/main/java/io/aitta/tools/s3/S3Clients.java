@@ -1,5 +1,6 @@
 package io.aitta.tools.s3;
 
+import io.aitta.common.Plaintext;
 import io.aitta.common.TrustFile;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.LocalPaths;
@@ -49,17 +50,16 @@ record S3Clients(Map<String, String> environment) {
     /** @throws ConfigException if a variable is invalid or missing */
     S3Client create() {
         var endpoint = variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL").map(S3Clients::endpoint);
-        var http = UrlConnectionHttpClient.builder()
-                .connectionTimeout(CONNECT_TIMEOUT)
-                .socketTimeout(READ_TIMEOUT);
-        variable("AWS_CA_BUNDLE")
-                .map(S3Clients::trusting)
-                .ifPresent(trust -> http.tlsTrustManagersProvider(() -> trust));
+        var http = http();
+        var credentials = credentials(endpoint.isPresent());
+        // A secret key only signs requests, but a session token is sent with them.
+        endpoint.filter(url -> credentials.resolveCredentials() instanceof AwsSessionCredentials)
+                .ifPresent(url -> protect("the session token", url, http));
         var retries = AwsRetryStrategy.standardRetryStrategy().toBuilder()
                 .maxAttempts(ATTEMPTS)
                 .build();
         var client = S3Client.builder()
-                .credentialsProvider(credentials(http, endpoint.isPresent()))
+                .credentialsProvider(credentials)
                 .region(region(endpoint.isPresent()))
                 .httpClientBuilder(http)
                 .overrideConfiguration(all -> all.retryStrategy(retries).apiCallAttemptTimeout(ATTEMPT_TIMEOUT))
@@ -70,6 +70,27 @@ record S3Clients(Map<String, String> environment) {
         // A self-hosted server seldom has a DNS name for each bucket.
         endpoint.ifPresent(url -> client.endpointOverride(url).forcePathStyle(true));
         return client.build();
+    }
+
+    private UrlConnectionHttpClient.Builder http() {
+        var http = UrlConnectionHttpClient.builder()
+                .connectionTimeout(CONNECT_TIMEOUT)
+                .socketTimeout(READ_TIMEOUT);
+        variable("AWS_CA_BUNDLE")
+                .map(S3Clients::trusting)
+                .ifPresent(trust -> http.tlsTrustManagersProvider(() -> trust));
+        return http;
+    }
+
+    /** Applies the rule of {@link Plaintext} to a client that sends a secret to this URL. */
+    private void protect(String secret, URI url, UrlConnectionHttpClient.Builder http) {
+        if (url.getScheme().equals("https") || Plaintext.isAllowedBy(environment)) {
+            return;
+        } else if (!Plaintext.isLoopback(url.getHost())) {
+            throw new ConfigException(Plaintext.rejection(secret, url.getAuthority(), "use an https:// endpoint"));
+        }
+        http.proxyConfiguration(
+                proxy -> proxy.useEnvironmentVariablesValues(false).useSystemPropertyValues(false));
     }
 
     /**
@@ -108,7 +129,7 @@ record S3Clients(Map<String, String> environment) {
         }
     }
 
-    private AwsCredentialsProvider credentials(UrlConnectionHttpClient.Builder http, boolean hasEndpoint) {
+    private AwsCredentialsProvider credentials(boolean hasEndpoint) {
         var id = variable("AWS_ACCESS_KEY_ID");
         var secret = variable("AWS_SECRET_ACCESS_KEY");
         if (id.isPresent() != secret.isPresent()) {
@@ -123,7 +144,7 @@ record S3Clients(Map<String, String> environment) {
         }
         var tokenFile = variable("AWS_WEB_IDENTITY_TOKEN_FILE");
         if (tokenFile.isPresent()) {
-            return webIdentity(LocalPaths.of(tokenFile.get()), http, region(hasEndpoint));
+            return webIdentity(LocalPaths.of(tokenFile.get()), region(hasEndpoint));
         }
         var others = DefaultCredentialsProvider.builder().build();
         try {
@@ -141,16 +162,20 @@ record S3Clients(Map<String, String> environment) {
      * Exchanges a token for temporary credentials, and reads the file again for each renewal. The SDK's default chain
      * would ignore AWS_CA_BUNDLE, and would hide a rejection by falling back to the role of the machine.
      */
-    private AwsCredentialsProvider webIdentity(Path tokenFile, UrlConnectionHttpClient.Builder http, Region region) {
+    private AwsCredentialsProvider webIdentity(Path tokenFile, Region region) {
         String role = variable("AWS_ROLE_ARN")
                 .orElseThrow(() -> new ConfigException("set both AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN"));
+        var http = http();
         var builder = StsClient.builder()
                 .credentialsProvider(AnonymousCredentialsProvider.create())
                 .region(region)
                 .httpClientBuilder(http);
         variable("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
                 .map(S3Clients::endpoint)
-                .ifPresent(builder::endpointOverride);
+                .ifPresent(url -> {
+                    protect("the web identity token", url, http);
+                    builder.endpointOverride(url);
+                });
         var sts = builder.build();
         var provider = StsAssumeRoleWithWebIdentityCredentialsProvider.builder()
                 .stsClient(sts)

@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -83,6 +84,21 @@ class WebIdentityTest {
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll("role/backups", "Not authorized", "trust policy")
                 .hasMessageNotContaining("foreign");
+    }
+
+    @Test
+    void noTokenIsSentToAnotherMachineOverHttp() throws IOException {
+        Files.writeString(tokenFile, "first");
+        var variables = new HashMap<>(environment);
+        variables.put("AWS_ENDPOINT_URL_S3", "http://0.0.0.0:1");
+        assertThatThrownBy(new S3Clients(variables)::create).hasMessageContainingAll("session token", "without TLS");
+        variables.put("AWS_ENDPOINT_URL_STS", "http://0.0.0.0:1");
+        assertThatThrownBy(new S3Clients(variables)::create)
+                .hasMessageContainingAll("web identity token", "without TLS");
+
+        variables.remove("AWS_ENDPOINT_URL_STS");
+        variables.put("AITTA_ALLOW_PLAINTEXT_CREDENTIALS", "true");
+        new S3Clients(variables).create().close();
     }
 
     private static void assumeRole(HttpExchange exchange) throws IOException {

@@ -1,22 +1,30 @@
 package io.aitta.tools.cli.cluster;
 
+import io.aitta.common.Plaintext;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.LocalPaths;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupKeys;
 import io.aitta.tools.backup.BackupRepository;
+import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.s3.S3Storage;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** Opens the LOCATION argument of the backup and restore commands, with the key file if there is one. */
 final class BackupLocationMixin {
     private static final String VARIABLE = "AITTA_BACKUP_KEY_FILE";
+
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec command;
 
     @Option(
             names = "--backup-key-file",
@@ -40,7 +48,10 @@ final class BackupLocationMixin {
                         .map(LocalPaths::of))
                 .map(file -> keysIn(file, "--backup-key-file (or " + VARIABLE + "): "));
         if (location.startsWith("s3:")) {
-            return BackupRepository.open(S3Storage.open(location, environment), keys);
+            var security = ((CliCommand) command.userObject()).settings().security();
+            var variables = new HashMap<>(environment);
+            variables.put(Plaintext.VARIABLE, Boolean.toString(security.allowsPlaintext()));
+            return BackupRepository.open(S3Storage.open(location, variables), keys);
         }
         if (LocalPaths.isUrl(location)) {
             throw new ConfigException("the location is a URL of an unsupported kind: give a local directory, or"

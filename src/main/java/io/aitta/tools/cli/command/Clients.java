@@ -19,6 +19,7 @@ public final class Clients implements AutoCloseable {
         return clients.computeIfAbsent(new Key(endpoints, security), key -> {
             var builder = AittaClient.builder().endpoints(endpoints);
             security.applyTo(builder);
+            security.checkEndpoints(endpoints);
             return builder.build();
         });
     }

@@ -1,12 +1,15 @@
 package io.aitta.tools.cli.command;
 
 import io.aitta.client.AittaClient;
+import io.aitta.client.Endpoint;
+import io.aitta.common.Plaintext;
 import io.aitta.platform.config.LocalPaths;
 import io.aitta.tools.cli.text.Text;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiFunction;
@@ -20,9 +23,11 @@ import java.util.function.BiFunction;
  *     users of the machine
  * @param certificate a PEM file with a client certificate, which also implies TLS; empty if none
  * @param key a PEM file with the key of {@code certificate}
+ * @param allowsPlaintext whether the rule of {@link Plaintext} is lifted
  */
-public record ConnectionSecurity(boolean tls, String ca, String tokenFile, String certificate, String key) {
-    public static final ConnectionSecurity NONE = new ConnectionSecurity(false, "", "", "", "");
+public record ConnectionSecurity(
+        boolean tls, String ca, String tokenFile, String certificate, String key, boolean allowsPlaintext) {
+    public static final ConnectionSecurity NONE = new ConnectionSecurity(false, "", "", "", "", false);
 
     private static final int MAX_CHARACTERS = 512;
 
@@ -32,7 +37,8 @@ public record ConnectionSecurity(boolean tls, String ca, String tokenFile, Strin
                 environment.getOrDefault("AITTA_CA", ""),
                 environment.getOrDefault("AITTA_TOKEN_FILE", ""),
                 environment.getOrDefault("AITTA_CLIENT_CERT", ""),
-                environment.getOrDefault("AITTA_CLIENT_KEY", ""));
+                environment.getOrDefault("AITTA_CLIENT_KEY", ""),
+                Plaintext.isAllowedBy(environment));
     }
 
     public boolean isEncrypted() {
@@ -54,8 +60,21 @@ public record ConnectionSecurity(boolean tls, String ca, String tokenFile, Strin
         }
     }
 
+    /** Fails with bad input if the token would reach one of these nodes in plaintext. */
+    void checkEndpoints(List<Endpoint> endpoints) {
+        for (var endpoint : endpoints) {
+            if (!tokenFile.isBlank() && !isEncrypted() && !allowsPlaintext && !Plaintext.isLoopback(endpoint.host())) {
+                throw CommandException.badInput(
+                        Plaintext.rejection("the token", endpoint.toString(), "add --ca or --tls"));
+            }
+        }
+    }
+
     /** Fails with bad input if a file cannot be used. */
     public void applyTo(AittaClient.Builder client) {
+        if (allowsPlaintext) {
+            client.allowPlaintextCredentials();
+        }
         try {
             if (!ca.isBlank()) {
                 client.tls(LocalPaths.of(ca));

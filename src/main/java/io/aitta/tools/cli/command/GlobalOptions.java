@@ -40,6 +40,12 @@ public abstract class GlobalOptions extends CommandGroup {
     private @Nullable String tokenFile;
 
     @Option(
+            names = "--allow-plaintext-credentials",
+            scope = ScopeType.INHERIT,
+            description = "Send tokens and passwords without TLS to other hosts than localhost too.")
+    private boolean allowsPlaintext;
+
+    @Option(
             names = "--client-cert",
             paramLabel = "FILE",
             scope = ScopeType.INHERIT,
@@ -104,7 +110,8 @@ public abstract class GlobalOptions extends CommandGroup {
                         Optional.ofNullable(clientCertificate)
                                 .orElse(defaults.security().certificate()),
                         Optional.ofNullable(clientKey)
-                                .orElse(defaults.security().key())),
+                                .orElse(defaults.security().key()),
+                        allowsPlaintext || defaults.security().allowsPlaintext()),
                 Optional.ofNullable(table).orElse(defaults.table()),
                 Optional.ofNullable(output).orElse(defaults.output()),
                 Optional.ofNullable(timeout).orElse(defaults.timeout()));

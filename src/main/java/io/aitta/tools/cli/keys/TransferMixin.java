@@ -13,8 +13,10 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /**
  * The options that {@code export} and {@code import} share: the file or the Redis server, the format, and whether to
@@ -23,6 +25,9 @@ import picocli.CommandLine.Parameters;
 final class TransferMixin {
     /** The file name that means stdin or stdout. */
     private static final String PIPE = "-";
+
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec command;
 
     @Parameters(
             index = "0",
@@ -60,7 +65,11 @@ final class TransferMixin {
     /** @param environment the process's environment variables; {@code REDISCLI_AUTH} may hold the password */
     RedisAddress redisAddress(Map<String, String> environment) {
         try {
-            return RedisAddress.parse(file, environment.get("REDISCLI_AUTH"), redisCa);
+            var security = ((CliCommand) command.userObject()).settings().security();
+            var address = RedisAddress.parse(file, environment.get("REDISCLI_AUTH"), redisCa)
+                    .allowingPlaintext(security.allowsPlaintext());
+            address.checkPlaintext();
+            return address;
         } catch (IllegalArgumentException e) {
             throw CommandException.badInput(e.getMessage());
         }

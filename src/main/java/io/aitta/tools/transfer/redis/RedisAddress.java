@@ -1,6 +1,8 @@
 package io.aitta.tools.transfer.redis;
 
+import io.aitta.common.Plaintext;
 import io.aitta.common.TrustFile;
+import io.aitta.platform.config.ConfigException;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.URLDecoder;
@@ -28,6 +30,7 @@ import redis.clients.jedis.JedisClientConfig;
  * @param password null if no password is sent
  * @param database the number of the database; empty for all databases
  * @param ca a PEM file with the certificate authority for TLS; null for the system's certificate authorities
+ * @param allowsPlaintext whether the rule of {@link Plaintext} is lifted
  */
 public record RedisAddress(
         boolean tls,
@@ -36,7 +39,8 @@ public record RedisAddress(
         String host,
         int port,
         Optional<Integer> database,
-        @Nullable Path ca) {
+        @Nullable Path ca,
+        boolean allowsPlaintext) {
     private static final Pattern URL = Pattern.compile(
             "redis(?<tls>s)?://(?:(?:(?<user>[^:]+)?:)?(?<password>.+)?@)?(?<host>[\\w.-]+|\\[[\\w:.]+])"
                     + "(?::(?<port>\\d{1,5}))?(?:/(?<database>\\d{1,9})?)?");
@@ -61,7 +65,23 @@ public record RedisAddress(
                 parts.group("host"),
                 decoded(parts.group("port")).map(Integer::valueOf).orElse(DEFAULT_PORT),
                 decoded(parts.group("database")).map(Integer::valueOf),
-                ca);
+                ca,
+                false);
+    }
+
+    public RedisAddress allowingPlaintext(boolean isAllowed) {
+        return new RedisAddress(tls, user, password, host, port, database, ca, isAllowed);
+    }
+
+    /**
+     * Each connection checks this, because a Redis Cluster can name any host.
+     *
+     * @throws ConfigException if the password would be sent in plaintext
+     */
+    public void checkPlaintext() {
+        if (password != null && !tls && !allowsPlaintext && !Plaintext.isLoopback(host)) {
+            throw new ConfigException(Plaintext.rejection("the password", host + ":" + port, "use rediss://"));
+        }
     }
 
     private static Optional<String> decoded(@Nullable String part) {
@@ -71,7 +91,7 @@ public record RedisAddress(
 
     /** Returns the address of another node of the same Redis Cluster, with the same credentials. */
     RedisAddress at(String otherHost, int otherPort) {
-        return new RedisAddress(tls, user, password, otherHost, otherPort, database, ca);
+        return new RedisAddress(tls, user, password, otherHost, otherPort, database, ca, allowsPlaintext);
     }
 
     boolean includes(int number) {
@@ -96,6 +116,7 @@ public record RedisAddress(
     }
 
     private JedisClientConfig config(@Nullable KeyManager certificate) throws IOException {
+        checkPlaintext();
         // Without this, Jedis would not check the host name.
         var parameters = new SSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");

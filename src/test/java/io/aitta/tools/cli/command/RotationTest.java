@@ -108,7 +108,7 @@ class RotationTest {
 
     private AittaClient clientOf(String endpoint) {
         var builder = AittaClient.builder().endpoints(endpoint).deadline(LIMIT);
-        new ConnectionSecurity(true, file("ca.crt"), file("token"), "", "").applyTo(builder);
+        new ConnectionSecurity(true, file("ca.crt"), file("token"), "", "", false).applyTo(builder);
         return builder.build();
     }
 

@@ -1,6 +1,7 @@
 package io.aitta;
 
 import io.aitta.client.AittaTable;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
@@ -12,6 +13,7 @@ import io.aitta.proto.v1.TableOptions;
 import io.aitta.testkit.AittaExtension;
 import io.aitta.tools.transfer.ToolServices;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -31,6 +33,8 @@ public abstract class SingleNodeFixture {
             .set("aitta.replication.retention-size", "32 MiB")
             .shared();
 
+    private static long versionBase;
+
     @BeforeEach
     final void resetNode() {
         var tables = aitta.client().admin().listTables(ListTablesRequest.getDefaultInstance());
@@ -49,15 +53,32 @@ public abstract class SingleNodeFixture {
         aitta.client().table("default").flush().await();
     }
 
-    /** Recreates the table "default", so that the next write gets version 1. That takes 0.2 s, longer than most tests. */
+    /** Recreates the table "default", so that the next write gets {@code version(1)}. That takes 0.2 s, longer than most tests. */
     protected static void restartVersions() {
         dropTable("default");
-        aitta.client()
+        var created = aitta.client()
                 .admin()
                 .createTable(CreateTableRequest.newBuilder()
                         .setName("default")
                         .setSinglePartition(true)
                         .build());
+        versionBase = RecoveryEpochs.firstRevisionOf(created.getTable().getInitialRecoveries());
+    }
+
+    /** The version of the n-th write since {@link #restartVersions}. */
+    protected static long version(long n) {
+        return versionBase + n;
+    }
+
+    /** Replaces each n that follows the word "version" in a text, or in the command line's JSON, with {@link #version}. */
+    protected static String versioned(String text) {
+        return Pattern.compile("(version(?:(['\"]):| ))([1-9]\\d*)")
+                .matcher(text)
+                .replaceAll(found -> {
+                    long version = version(Long.parseLong(found.group(3)));
+                    String quote = found.group(2) != null && version >= 1L << 53 ? found.group(2) : "";
+                    return found.group(1) + quote + version + quote;
+                });
     }
 
     protected static String endpoints() {

@@ -38,7 +38,10 @@ public enum Feature {
     SUPERVISED_LOADS(6),
 
     /** Users with the role monitor, which release 0.6.0 does not know. */
-    MONITOR_ROLE(7);
+    MONITOR_ROLE(7),
+
+    /** Every orchestrator records the versions of the tables that it drops. Older nodes keep that record, so it is always written. */
+    VERSION_FLOORS(7);
 
     private final int version;
 

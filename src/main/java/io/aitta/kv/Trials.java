@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
@@ -96,7 +97,7 @@ public record Trials(
                 commands,
                 rows,
                 SlotRanges.of(applied),
-                applied.getRevision(),
+                ApplyStates.revisionOf(applied),
                 nowMillis,
                 limit,
                 NO_MEMORY,

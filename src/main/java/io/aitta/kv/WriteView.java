@@ -7,6 +7,7 @@ import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
+import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
@@ -153,8 +154,8 @@ final class WriteView extends KeySpace {
 
     /** The view for a {@link Trial}, which shares no state with the primary's evaluator. */
     static WriteView ofTrial(MeteredRows rows, ApplyStateRecord applied, LogClock clock, boolean announcesExpired) {
-        var before =
-                new LogTail(rows.slots(), 0, applied.getRevision(), applied.getMayHoldCollections(), Optional.empty());
+        var before = new LogTail(
+                rows.slots(), 0, ApplyStates.revisionOf(applied), applied.getMayHoldCollections(), Optional.empty());
         var history = new RemovalHistory(0).begin(0);
         return new WriteView(rows, before, clock, history, announcesExpired, message -> 0, true, null);
     }

@@ -58,6 +58,11 @@ public final class LoadInfo extends RecordView<LoadRecord> {
         return RecoveryEpochs.firstRevisionOf(table.message().getInitialRecoveries());
     }
 
+    /** Whether forced recoveries may have taken the versions of the old generation up to {@link #version}. */
+    public boolean isOvertakenBy(TableInfo old) {
+        return old.message().getRecoveries() >= table.message().getInitialRecoveries();
+    }
+
     public List<PartitionInfo> partitions() {
         return partitions;
     }

@@ -208,11 +208,15 @@ public final class TableInfo extends RecordView<TableRecord> {
     /** Returns an empty generation with this table's settings, whose Raft groups begin in the given recovery epoch. */
     public TableInfo generation(Epoch created, int partitions, int recoveryEpoch, String source) {
         return with(table -> table.setCreatedEpoch(created.value())
-                .setPartitions(partitions)
-                .clearPartitionsWanted()
-                .setRecoveries(recoveryEpoch)
-                .setInitialRecoveries(recoveryEpoch)
-                .setLoadSource(source));
+                        .setPartitions(partitions)
+                        .clearPartitionsWanted()
+                        .setLoadSource(source))
+                .beginningIn(recoveryEpoch);
+    }
+
+    /** Returns a copy of a new table whose Raft groups, and so its versions, begin in the given recovery epoch. */
+    public TableInfo beginningIn(int recoveryEpoch) {
+        return with(table -> table.setRecoveries(recoveryEpoch).setInitialRecoveries(recoveryEpoch));
     }
 
     /** Returns a copy with the options of another generation, except for the ordered index, which depends on the rows. */

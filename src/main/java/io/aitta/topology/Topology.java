@@ -228,6 +228,10 @@ public final class Topology {
         return otherFields.getSettingsMap();
     }
 
+    public VersionFloors versionFloors() {
+        return VersionFloors.in(otherFields, epoch);
+    }
+
     /** The ids of the clusters that this one has replaced by {@code --force-new-cluster}. */
     public List<String> formerClusterIds() {
         return otherFields.getFormerClusterIdsList();

@@ -2,6 +2,7 @@ package io.aitta.topology;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -251,6 +252,14 @@ public final class TopologyBuilder {
 
     public TopologyBuilder setClusterVersion(int version) {
         otherFields.setClusterVersion(version);
+        // The floors that the old cluster version has implied must outlast it.
+        boolean isUpgrade =
+                Feature.VERSION_FLOORS.isEnabledAt(version) && !base.epoch().equals(Epoch.ZERO);
+        return isUpgrade ? put(base.versionFloors()) : this;
+    }
+
+    public TopologyBuilder put(VersionFloors floors) {
+        otherFields.setVersionFloors(floors.record());
         return this;
     }
 

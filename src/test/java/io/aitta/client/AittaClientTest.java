@@ -85,7 +85,7 @@ class AittaClientTest extends SingleNodeFixture {
         assertThat(sessions()).hasSize(2);
         assertThat(sessions().get(0).getSequence()).isEqualTo(sessions().get(1).getSequence());
         assertThat(sessions().get(0).getClientId()).isEqualTo(sessions().get(1).getClientId());
-        assertThat(version).isEqualTo(1);
+        assertThat(version).isEqualTo(version(1));
     }
 
     @Test
@@ -93,7 +93,7 @@ class AittaClientTest extends SingleNodeFixture {
         restartVersions();
         proxy.hangNext();
         var withLongDeadline = client.table("default").withDeadline(Duration.ofSeconds(2));
-        assertThat(withLongDeadline.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
+        assertThat(withLongDeadline.set(utf8("a"), utf8("1")).await()).isEqualTo(version(1));
     }
 
     @Test
@@ -161,7 +161,7 @@ class AittaClientTest extends SingleNodeFixture {
         restartVersions();
         table.set(utf8("a"), utf8("1")).await();
         proxy.rejectNext(Status.Code.FAILED_PRECONDITION, "SESSION_EXPIRED", "the session is forgotten");
-        assertThat(table.set(utf8("a"), utf8("2")).await()).isEqualTo(2);
+        assertThat(table.set(utf8("a"), utf8("2")).await()).isEqualTo(version(2));
         table.set(utf8("a"), utf8("3")).await();
         assertThat(sessions().stream().map(Session::getClientId).distinct()).hasSize(2);
         assertThat(sessions().get(2).getClientId()).isEqualTo(sessions().get(3).getClientId());
@@ -217,7 +217,7 @@ class AittaClientTest extends SingleNodeFixture {
         restartVersions();
         proxy.rejectNext(Status.Code.UNAVAILABLE, "NO_QUORUM", "too few voters");
         proxy.rejectNext(Status.Code.RESOURCE_EXHAUSTED, "OVERLOADED", "the queue is full");
-        assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
+        assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(version(1));
         assertThat(sessions().stream().map(Session::getSequence).distinct()).containsExactly(1L);
     }
 
@@ -303,9 +303,9 @@ class AittaClientTest extends SingleNodeFixture {
         var reads = table.multiGet(List.of(utf8("b"), utf8("x"), utf8("a"))).await();
         assertThat(reads)
                 .containsExactly(
-                        new ReadOutcome.Found(new VersionedValue(utf8("2"), 2)),
+                        new ReadOutcome.Found(new VersionedValue(utf8("2"), version(2))),
                         new ReadOutcome.Missing(),
-                        new ReadOutcome.Found(new VersionedValue(utf8("1"), 1)));
+                        new ReadOutcome.Found(new VersionedValue(utf8("1"), version(1))));
         assertThat(table.multiGet(List.of()).await()).isEmpty();
         assertThat(table.multiSet(List.of()).await()).isEmpty();
     }
@@ -316,7 +316,7 @@ class AittaClientTest extends SingleNodeFixture {
         table.set(utf8("b"), utf8("2")).await();
         proxy.failEntriesOfNext(KeyError.Kind.KIND_UNAVAILABLE, "NO_PRIMARY", 1);
         var reads = table.multiGet(List.of(utf8("a"), utf8("b"))).await();
-        assertThat(reads.get(1)).isEqualTo(new ReadOutcome.Found(new VersionedValue(utf8("2"), 1)));
+        assertThat(reads.get(1)).isEqualTo(new ReadOutcome.Found(new VersionedValue(utf8("2"), version(1))));
         var requests = proxy.received(MultiGetRequest.class);
         assertThat(((MultiGetRequest) requests.get(1).request()).getKeysList()).containsExactly(utf8("b"));
     }
@@ -330,7 +330,7 @@ class AittaClientTest extends SingleNodeFixture {
         assertThat(writes.get(0)).isInstanceOfSatisfying(WriteOutcome.Failed.class, failed -> assertThat(failed.error())
                 .isInstanceOfSatisfying(
                         Rejected.class, e -> assertThat(e.kind()).isEqualTo(Rejected.Kind.BAD_INPUT)));
-        assertThat(writes.get(1)).isEqualTo(new WriteOutcome.Written(2));
+        assertThat(writes.get(1)).isEqualTo(new WriteOutcome.Written(version(2)));
         assertThat(proxy.received(MultiSetRequest.class)).hasSize(1);
     }
 
@@ -342,7 +342,7 @@ class AittaClientTest extends SingleNodeFixture {
                 .await();
         assertThat(writes)
                 .as("each written once")
-                .containsExactly(new WriteOutcome.Written(1), new WriteOutcome.Written(2));
+                .containsExactly(new WriteOutcome.Written(version(1)), new WriteOutcome.Written(version(2)));
         var requests = proxy.received(MultiSetRequest.class);
         assertThat(requests).hasSize(2);
         assertThat(((MultiSetRequest) requests.get(0).request()).getEntriesList())
@@ -359,7 +359,10 @@ class AittaClientTest extends SingleNodeFixture {
                 .map(key -> Map.entry(utf8(key), utf8("1")))
                 .toList();
         assertThat(table.multiSet(entries).await())
-                .containsExactly(new WriteOutcome.Written(4), new WriteOutcome.Written(2), new WriteOutcome.Written(5));
+                .containsExactly(
+                        new WriteOutcome.Written(version(4)),
+                        new WriteOutcome.Written(version(2)),
+                        new WriteOutcome.Written(version(5)));
         var requests = proxy.received(MultiSetRequest.class);
         assertThat(((MultiSetRequest) requests.get(1).request()).getEntriesList())
                 .extracting(KeyValue::getKey)

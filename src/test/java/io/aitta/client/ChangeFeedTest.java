@@ -187,7 +187,8 @@ class ChangeFeedTest extends SingleNodeFixture {
             }
         });
         assertThat(failure.get().reason()).isEqualTo(ErrorReason.TOKEN_EXPIRED);
-        assertThat(firstChangeAfter(failure.get().oldestToken()).version()).isStrictlyBetween(1L, (long) writes);
+        assertThat(firstChangeAfter(failure.get().oldestToken()).version())
+                .isStrictlyBetween(version(1), version(writes));
     }
 
     /** The node may still be trimming, so the oldest token may expire too. The rejection must then name a newer one. */

@@ -151,7 +151,7 @@ class ConnectionsTest extends SingleNodeFixture {
                 .tls(dir.resolve("ca.crt"))
                 .token("s3cret")
                 .build()) {
-            assertThat(client.table("default").set(KEY, KEY).await()).isEqualTo(1);
+            assertThat(client.table("default").set(KEY, KEY).await()).isEqualTo(version(1));
             assertThat(tokens).containsOnly("Bearer s3cret");
         }
     }

@@ -63,10 +63,10 @@ class TableOperationsTest extends SingleNodeFixture {
         assertThat(((SetRequest) last()).getTimeToLiveMillis()).isEqualTo(HOUR.toMillis());
         assertAboutAnHour(table.get(KEY).await().orElseThrow().timeToLive());
         var expiring = table.timeToLive(KEY).await().orElseThrow();
-        assertThat(expiring.version()).isEqualTo(1);
+        assertThat(expiring.version()).isEqualTo(version(1));
         assertAboutAnHour(expiring.remaining());
         assertThat(table.persist(KEY).await()).isTrue();
-        assertThat(table.timeToLive(KEY).await()).contains(new TimeToLive(2, Optional.empty()));
+        assertThat(table.timeToLive(KEY).await()).contains(new TimeToLive(version(2), Optional.empty()));
         assertThat(table.expire(KEY, Duration.ofNanos(1)).await()).isTrue();
         assertThat(((ExpireRequest) last()).getTimeToLiveMillis())
                 .as("rounded up")
@@ -80,7 +80,7 @@ class TableOperationsTest extends SingleNodeFixture {
         assertThat(client.table("default")
                         .setFields(KEY, Map.of(utf8("f"), utf8("1")))
                         .await())
-                .isEqualTo(1);
+                .isEqualTo(version(1));
         var sent =
                 (SetFieldsRequest) proxy.received(SetFieldsRequest.class).get(0).request();
         assertThat(sent.getKey()).isEqualTo(KEY);
@@ -133,14 +133,14 @@ class TableOperationsTest extends SingleNodeFixture {
     void everyConditionDecidesWhetherASetIsDone() {
         restartVersions();
         assertThat(setIf(Condition.present())).isEqualTo(new SetResult(false, 0, Optional.empty()));
-        assertThat(setIf(Condition.absent())).isEqualTo(new SetResult(true, 1, Optional.empty()));
+        assertThat(setIf(Condition.absent())).isEqualTo(new SetResult(true, version(1), Optional.empty()));
         assertThat(setIf(Condition.absent()).version())
                 .as("of the value that stays")
-                .isEqualTo(1);
+                .isEqualTo(version(1));
         assertThat(setIf(Condition.hasVersion(7)).applied()).isFalse();
-        assertThat(setIf(Condition.hasVersion(1)).applied()).isTrue();
+        assertThat(setIf(Condition.hasVersion(version(1))).applied()).isTrue();
         assertThat(setIf(Condition.hasValue(utf8("other"))).applied()).isFalse();
-        assertThat(setIf(Condition.hasValue(utf8("1"))).version()).isEqualTo(3);
+        assertThat(setIf(Condition.hasValue(utf8("1"))).version()).isEqualTo(version(3));
     }
 
     @Test
@@ -151,10 +151,10 @@ class TableOperationsTest extends SingleNodeFixture {
                 .await()
                 .previous()
                 .orElseThrow();
-        assertThat(before).isEqualTo(new VersionedValue(utf8("1"), 1, before.timeToLive()));
+        assertThat(before).isEqualTo(new VersionedValue(utf8("1"), version(1), before.timeToLive()));
         assertAboutAnHour(before.timeToLive());
         assertThat(table.delete(KEY, DeleteOptions.DEFAULT.returningPrevious()).await())
-                .isEqualTo(new DeleteResult(true, true, 0, Optional.of(new VersionedValue(utf8("2"), 2))));
+                .isEqualTo(new DeleteResult(true, true, 0, Optional.of(new VersionedValue(utf8("2"), version(2)))));
     }
 
     @Test
@@ -163,7 +163,7 @@ class TableOperationsTest extends SingleNodeFixture {
         table.set(KEY, utf8("1")).await();
         var kept = table.delete(KEY, DeleteOptions.DEFAULT.onlyIf(Condition.hasVersion(9)))
                 .await();
-        assertThat(kept).isEqualTo(new DeleteResult(false, true, 1, Optional.empty()));
+        assertThat(kept).isEqualTo(new DeleteResult(false, true, version(1), Optional.empty()));
         assertThat(table.exists(KEY).await()).isTrue();
     }
 
@@ -173,7 +173,7 @@ class TableOperationsTest extends SingleNodeFixture {
         table.append(KEY, utf8("ab")).await();
         proxy.loseNextResponse();
         proxy.loseNextResponse();
-        assertThat(table.append(KEY, utf8("cd")).await()).isEqualTo(new AppendResult(2, 4));
+        assertThat(table.append(KEY, utf8("cd")).await()).isEqualTo(new AppendResult(version(2), 4));
         assertThat(table.get(KEY).await().orElseThrow().utf8()).isEqualTo("abcd");
         assertThat(proxy.received(AppendRequest.class)).hasSize(4);
     }
@@ -182,10 +182,10 @@ class TableOperationsTest extends SingleNodeFixture {
     void anIncrementIsAppliedOnceDespiteLostResponses() {
         restartVersions();
         proxy.loseNextResponse();
-        assertThat(table.increment(KEY, 5).await()).isEqualTo(new IncrementResult(1, 5));
+        assertThat(table.increment(KEY, 5).await()).isEqualTo(new IncrementResult(version(1), 5));
         proxy.loseNextResponse();
         proxy.loseNextResponse();
-        assertThat(table.increment(KEY, -7).await()).isEqualTo(new IncrementResult(2, -2));
+        assertThat(table.increment(KEY, -7).await()).isEqualTo(new IncrementResult(version(2), -2));
         assertThat(proxy.received(IncrementRequest.class)).hasSize(5);
     }
 
@@ -222,17 +222,17 @@ class TableOperationsTest extends SingleNodeFixture {
                 .build();
         var done = table.transaction(all).await();
         assertThat(done.succeeded()).isTrue();
-        assertThat(done.version()).isEqualTo(1);
+        assertThat(done.version()).isEqualTo(version(1));
         var timeToLive = done.got(4).orElseThrow().timeToLive();
         assertAboutAnHour(timeToLive);
         assertThat(done.steps())
                 .containsExactly(
-                        new Step.Set(false, 1),
-                        new Step.Incremented(1, 42),
-                        new Step.Appended(1, 3),
-                        new Step.Expired(true, 1),
-                        new Step.Got(Optional.of(new VersionedValue(utf8("420"), 1, timeToLive))),
-                        new Step.Persisted(true, 1),
+                        new Step.Set(false, version(1)),
+                        new Step.Incremented(version(1), 42),
+                        new Step.Appended(version(1), 3),
+                        new Step.Expired(true, version(1)),
+                        new Step.Got(Optional.of(new VersionedValue(utf8("420"), version(1), timeToLive))),
+                        new Step.Persisted(true, version(1)),
                         new Step.Deleted(true));
     }
 

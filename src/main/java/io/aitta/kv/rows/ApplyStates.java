@@ -2,6 +2,7 @@ package io.aitta.kv.rows;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
@@ -16,6 +17,15 @@ import java.util.Optional;
  */
 public final class ApplyStates {
     private ApplyStates() {}
+
+    /**
+     * The revision that a read sees. A partition that has had no write in its recovery epoch, such as that of a table that was dropped
+     * and created again, has not stored that epoch's first revision yet. WATCH must see it, or the first EXEC would be aborted.
+     */
+    public static long revisionOf(ApplyStateRecord state) {
+        return Math.max(
+                state.getRevision(), RecoveryEpochs.firstRevisionOf(RecoveryEpochs.ofTerm(state.getAppliedTerm())));
+    }
 
     public static Optional<Following> followingOf(ApplyStateRecordOrBuilder state) {
         return state.hasFollowing() ? Optional.of(state.getFollowing()) : Optional.empty();

@@ -299,7 +299,7 @@ final class RocksReplica implements ReplicaStore {
             Runnable onSnapshot,
             BooleanSupplier isIntact) {
         // Read the revision before taking the snapshot, so that the snapshot has all writes up to this revision.
-        long revision = applyState().getRevision();
+        long revision = ApplyStates.revisionOf(applyState());
         return cached.atSnapshot(reader -> {
             onSnapshot.run();
             var guarded = locked.guard(new IntactRows(reader, isIntact));

@@ -6,6 +6,7 @@ import io.aitta.client.AittaException;
 import io.aitta.common.Invariant;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.raft.Term;
 import io.aitta.tools.backup.LogBatch.Gap;
 import io.aitta.tools.backup.LogBatch.Header;
 import io.aitta.tools.backup.LogBatch.LoggedTable;
@@ -166,10 +167,12 @@ final class ShippingPass {
     }
 
     private Map<Integer, Position> firstPositions(Table table) {
+        var first = new Position(
+                0, Term.firstOfRecoveryEpoch(table.getInitialRecoveries()).value());
         var positions = new TreeMap<Integer, Position>();
         topology.getPartitionsList().stream()
                 .filter(partition -> partition.getTable().equals(table.getName()) && !partition.hasParent())
-                .forEach(partition -> positions.put(partition.getPartition(), new Position(0, 0)));
+                .forEach(partition -> positions.put(partition.getPartition(), first));
         return positions;
     }
 

@@ -300,12 +300,9 @@ public final class Reconciler {
     /**
      * Revisions begin at a partition's recovery epoch, and transactions carry them from one partition of a table to
      * another. So a recovered group must continue above the recovery epochs of all groups of its table, or it would issue
-     * the versions of its lost writes again.
+     * the versions of its lost writes again. Even a table's only partition has a survivor that may have missed an earlier recovery.
      */
     private static Term termToExceed(Topology topology, PartitionId recovered) {
-        if (topology.coordinatorOf(recovered.table()).isEmpty()) {
-            return Term.ZERO;
-        }
         // The table's count includes this recovery, and no group has a recovery epoch above it.
         int recoveries =
                 topology.table(recovered.table()).orElseThrow().message().getRecoveries();

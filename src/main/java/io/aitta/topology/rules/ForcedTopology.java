@@ -64,6 +64,12 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
     static final long SKIPPED_EPOCHS = 1_000_000;
 
     /**
+     * How far the versions of all tables jump, in recovery epochs. The lost nodes may have replaced, dropped or recovered a table in the
+     * topology epochs that the survivors have missed, and clients may have seen its versions. This covers four loads or eight drops.
+     */
+    static final int SKIPPED_RECOVERY_EPOCHS = 16;
+
+    /**
      * The surviving nodes of a cluster, and their data.
      *
      * @param last the newest topology that a survivor knows
@@ -107,7 +113,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         for (TableInfo table : survivors.last().tables()) {
             last = withMissedSplits(last, table, slots);
         }
-        TopologyBuilder next = withoutOtherNodes(last, survivors, nowMillis);
+        TopologyBuilder next = withoutOtherNodes(last, survivors, nowMillis)
+                .put(last.versionFloors().raisedBy(SKIPPED_RECOVERY_EPOCHS));
         Map<String, TableInfo> tables = withMissedRecoveries(last, best);
         tables.values().forEach(table -> next.put(table.afterRecovery().withBalanceDue(!table.isMeta())));
         NodeId first = firstOf(survivors);
@@ -151,18 +158,21 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
     }
 
     /**
-     * The tables by name, with the recoveries that the survivors' replicas know, but their topology does not. Otherwise a
+     * The tables by name, with the recoveries that the survivors' topology does not know. Otherwise versions could repeat, and a
      * coordinator could continue below the fence of a partition, which would then stay locked.
      */
     private static Map<String, TableInfo> withMissedRecoveries(Topology last, Map<PartitionId, Source> best) {
         var tables = new TreeMap<String, TableInfo>();
         last.tables().forEach(table -> tables.put(table.name(), table));
         best.forEach((id, source) -> {
-            if (last.partition(id.coordinator()).isPresent()) {
+            if (last.partition(id.sibling(0)).isPresent()) {
                 long seen = source.end().newestRecoveryEpoch();
                 tables.computeIfPresent(id.table(), (name, table) -> table.withRecoveriesAtLeast(seen));
             }
         });
+        tables.replaceAll((name, table) -> table.isMeta()
+                ? table
+                : table.withRecoveriesAtLeast((long) table.message().getRecoveries() + SKIPPED_RECOVERY_EPOCHS));
         return tables;
     }
 

@@ -36,9 +36,6 @@ final class LoadRules {
     /** A new generation begins this many recovery epochs after the old one, which may still go through forced recoveries. */
     private static final int SKIPPED_RECOVERY_EPOCHS = 4;
 
-    /** A revision has 19 bits for its recovery epoch. This limit allows a load every hour for 14 years. */
-    private static final int MAX_RECOVERY_EPOCH = 500_000;
-
     private LoadRules() {}
 
     static void addTo(AdminRules rules) {
@@ -118,7 +115,7 @@ final class LoadRules {
                         || begin.getReplacesEpoch() > topology.epoch().value(),
                 "table '" + name + "' was created, dropped or replaced just now; repeat the command");
         conflictIf(old.filter(table -> table.message().hasMerge()).isPresent(), Release.unfinishedMerge(name));
-        TableInfo table = nextGeneration(begin, defined, old);
+        TableInfo table = nextGeneration(topology, begin, defined, old, now);
         checkLimits(topology, table);
         var message = TableLoad.newBuilder()
                 .setTable(table.message())
@@ -165,17 +162,19 @@ final class LoadRules {
                 begin.getEstimatedBytes() < 0, ErrorReason.BAD_OPTION, "estimated_bytes", "it must be below 2^63");
     }
 
-    private static TableInfo nextGeneration(BeginLoadRequest begin, TableInfo defined, Optional<TableInfo> old) {
-        long recoveryEpoch = SKIPPED_RECOVERY_EPOCHS
-                + Math.max(
-                        Integer.toUnsignedLong(begin.getAboveRecoveryEpoch()),
-                        old.map(table -> table.message().getRecoveries()).orElse(0));
-        conflictIf(
-                recoveryEpoch > MAX_RECOVERY_EPOCH,
-                "table '" + defined.name()
-                        + "' was replaced so often that its versions are used up; export its keys, and import them into a new table");
+    private static TableInfo nextGeneration(
+            Topology topology, BeginLoadRequest begin, TableInfo defined, Optional<TableInfo> old, ByAdmin now) {
+        int recoveryEpoch = TableRules.firstRecoveryEpoch(
+                topology,
+                defined.name(),
+                SKIPPED_RECOVERY_EPOCHS
+                        + Math.max(
+                                Integer.toUnsignedLong(begin.getAboveRecoveryEpoch()),
+                                old.map(table -> table.message().getRecoveries())
+                                        .orElse(0)),
+                ErrorReason.LOAD_CONFLICT);
         TableInfo like = old.map(table -> begin.hasDefinition()
-                        ? defined.withReplicas(table.replicas()).placedLike(table)
+                        ? defined.withReplicas(replicasOf(table, defined, now)).placedLike(table)
                         : table)
                 .orElse(defined);
         int partitions = begin.getMode() == LoadMode.LOAD_MODE_MERGE ? partitionsAfterMerge(begin) : like.partitions();
@@ -185,7 +184,15 @@ final class LoadRules {
                 "partitions",
                 "a merge can leave the table with 1 to " + like.partitions() + " partitions, not "
                         + Integer.toUnsignedString(partitions) + "; 'aitta table split' adds partitions");
-        return like.generation(defined.createdEpoch(), partitions, (int) recoveryEpoch, begin.getSource());
+        return like.generation(defined.createdEpoch(), partitions, recoveryEpoch, begin.getSource());
+    }
+
+    /**
+     * A table keeps a number of replicas that was chosen for it. The cluster's default, such as that of the first table of a new
+     * cluster, must not lower the number in a backup.
+     */
+    private static int replicasOf(TableInfo old, TableInfo defined, ByAdmin now) {
+        return old.replicas() == now.defaultReplicas() ? Math.max(old.replicas(), defined.replicas()) : old.replicas();
     }
 
     private static int partitionsAfterMerge(BeginLoadRequest begin) {
@@ -237,7 +244,7 @@ final class LoadRules {
                 attempt == 0 || attempt != load.switchEpoch() || mayHaveLostSeal,
                 ErrorReason.TABLE_PAUSED,
                 "the switch of table '" + name + "' was aborted; try again");
-        TableInfo table = old.map(replaced -> successorOf(replaced, load).reachedLike(replaced))
+        TableInfo table = old.map(replaced -> successorOf(replaced, load, now).reachedLike(replaced))
                 .orElse(load.table())
                 .withBalanceDue(true);
         var next = topology.toBuilder()
@@ -252,8 +259,9 @@ final class LoadRules {
     }
 
     /** The new generation, with what administrators have changed during the load. */
-    private static TableInfo successorOf(TableInfo old, LoadInfo load) {
-        TableInfo table = load.table().withReplicas(old.replicas()).placedLike(old);
+    private static TableInfo successorOf(TableInfo old, LoadInfo load, ByAdmin now) {
+        int replicas = load.keepsOptions() ? old.replicas() : replicasOf(old, load.table(), now);
+        TableInfo table = load.table().withReplicas(replicas).placedLike(old);
         if (load.isMerge()) {
             return table.withOptionsOf(table.partitions() == 1 ? old.withManualSplits() : old);
         }

@@ -3,6 +3,7 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Descriptions.count;
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -39,6 +40,9 @@ import java.util.stream.IntStream;
 
 /** Rules for creating, changing and dropping tables, and for their numbers of replicas. */
 final class TableRules {
+    /** A revision has 19 bits for its recovery epoch. This limit allows a load of a table every hour for 14 years. */
+    private static final int MAX_FIRST_RECOVERY_EPOCH = 500_000;
+
     private TableRules() {}
 
     static void addTo(AdminRules rules) {
@@ -54,8 +58,9 @@ final class TableRules {
     // ---- creating, altering, dropping ---------------------------------------------------------------------------
 
     private static TopologyBuilder create(Topology topology, CreateTableRequest create, ByAdmin now) {
-        TableInfo table = define(topology, create, now);
-        String name = table.name();
+        String name = create.getName();
+        TableInfo table = define(topology, create, now)
+                .beginningIn(firstRecoveryEpoch(topology, name, 0, ErrorReason.BAD_TABLE_NAME));
         int partitions = table.partitions();
         LoadRules.requireNone(topology, name);
         Validation.rejectIf(
@@ -76,12 +81,27 @@ final class TableRules {
                 usable.stream().map(Placement.Candidate::id).toList());
 
         var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
+        if (!Feature.VERSION_FLOORS.isEnabledAt(topology.clusterVersion())) {
+            // An orchestrator of release 0.6.0 may drop the table, and would not raise the floor.
+            next.put(topology.versionFloors().above(table));
+        }
 
         CoordinatorRules.addIfDue(next, table, () -> CoordinatorRules.place(next.preview(), table, now.up()));
         // The initial placement ignores the primary zones, so a table that has them must be balanced.
         boolean isDue =
                 isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
         return isDue ? setBalanceDue(next, List.of(table), true) : next;
+    }
+
+    /** The recovery epoch in which a new generation begins, so that its versions are above all that its name has had. */
+    static int firstRecoveryEpoch(Topology topology, String name, long atLeast, ErrorReason ifUsedUp) {
+        long first = Math.max(atLeast, topology.versionFloors().of(name));
+        Validation.rejectIf(
+                first > MAX_FIRST_RECOVERY_EPOCH,
+                ifUsedUp,
+                "table '" + name + "' was dropped or replaced so often that its versions are used up; choose another"
+                        + " name, and move any keys there with 'aitta export' and 'aitta import'");
+        return (int) first;
     }
 
     /** Checks the fields of a request, and returns the table that it describes. */
@@ -226,11 +246,16 @@ final class TableRules {
 
     private static TopologyBuilder drop(Topology topology, DropTableRequest drop) {
         Validation.checkOrdinaryTableName(drop.getName());
-        Validation.table(topology, drop.getName());
+        TableInfo table = Validation.table(topology, drop.getName());
+        String name = table.name();
         return topology.toBuilder()
-                .drop(drop.getName())
-                .describe("table '%s' was dropped", drop.getName())
-                .cancelLoads(load -> load.isMerge() && load.name().equals(drop.getName()), "it was a merge");
+                .drop(name)
+                .put(topology.versionFloors().above(table))
+                .describe("table '%s' was dropped", name)
+                .cancelLoads(load -> load.name().equals(name) && load.isMerge(), "it was a merge")
+                .cancelLoads(
+                        load -> load.name().equals(name) && load.isOvertakenBy(table),
+                        "forced recoveries have raised the table's versions above those of the load");
     }
 
     // ---- numbers of replicas ------------------------------------------------------------------------------------

@@ -9,7 +9,6 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.SetOptions;
-import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -18,7 +17,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -45,8 +43,8 @@ class BackupPropertyTest extends BackupFixture {
     private static final int WRITES_BETWEEN_BACKUPS = 24;
     private static final int WRITES_BETWEEN_POINTS_IN_TIME = 9;
     private static final int WRITES_BETWEEN_SPLITS = 10;
-    /** Restores happen this much later, by the cluster's clock, so some keys have expired. */
-    private static final int HOURS_LATER = 2;
+    /** The orchestrator's clock is this far ahead during a restore, so by that clock some keys have expired. */
+    private static final int HOURS_AHEAD = 2;
 
     private final AittaTable table = aitta.client().table("t");
 
@@ -88,12 +86,12 @@ class BackupPropertyTest extends BackupFixture {
         for (int number = 1; number <= BACKUPS; number++) {
             assertThat(restored(OptionalInt.of(number), OptionalLong.empty(), partitions))
                     .as("backup %d", number)
-                    .isEqualTo(later(backups.get(number - 1)));
+                    .isEqualTo(backups.get(number - 1));
         }
         for (var point : pointsInTime.entrySet()) {
             assertThat(restored(OptionalInt.empty(), OptionalLong.of(point.getKey()), partitions))
                     .as("as of %d", point.getKey())
-                    .isEqualTo(later(point.getValue()));
+                    .isEqualTo(point.getValue());
         }
     }
 
@@ -159,7 +157,7 @@ class BackupPropertyTest extends BackupFixture {
     private void write(Random random) {
         var key = key(random);
         var other = key(random);
-        var timeToLive = Duration.ofHours(1 + random.nextInt(2 * HOURS_LATER));
+        var timeToLive = Duration.ofHours(1 + random.nextInt(2 * HOURS_AHEAD));
         boolean isOrdered = ByteString.unsignedLexicographicalComparator().compare(key, other) < 0;
         var write =
                 switch (random.nextInt(24)) {
@@ -212,17 +210,6 @@ class BackupPropertyTest extends BackupFixture {
         return schedule(root);
     }
 
-    /** Returns what is left of the content at the time of a restore. */
-    private static Map<ByteString, Row> later(Map<ByteString, Row> content) {
-        var left = new HashMap<ByteString, Row>();
-        content.forEach((key, row) -> {
-            if (row.hoursToLive() == 0 || row.hoursToLive() > HOURS_LATER) {
-                left.put(key, row);
-            }
-        });
-        return left;
-    }
-
     private Map<ByteString, Row> restored(OptionalInt number, OptionalLong until, int partitions) throws IOException {
         var options = new Restore.Options(
                 Manifest.Scope.of("t"),
@@ -234,15 +221,9 @@ class BackupPropertyTest extends BackupFixture {
                 true,
                 Restore.Options.DEFAULT.temporary(),
                 false);
-        var later = targetAhead(Duration.ofHours(HOURS_LATER).plusMinutes(1));
-        new Restore(BackupRepository.in(root), later, options, state -> {}).run();
+        var ahead = targetAhead(Duration.ofHours(HOURS_AHEAD).plusMinutes(1));
+        new Restore(BackupRepository.in(root), ahead, options, state -> {}).run();
         assertThat(target.table("copy").orElseThrow().getPartitions()).isEqualTo(partitions);
-        var restored = content("copy");
-        // A chunked string is loaded even if it has expired. The node would hide it, if its clock really were ahead.
-        restored.values()
-                .removeIf(row -> row.value().size() > Chunks.MAX_UNCHUNKED
-                        && row.hoursToLive() > 0
-                        && row.hoursToLive() <= HOURS_LATER);
-        return restored;
+        return content("copy");
     }
 }

@@ -222,7 +222,7 @@ class EndToEndChecksTest extends BackupFixture {
     }
 
     @Test
-    void whatHasExpiredIsCounted() throws IOException {
+    void aWrongClockAtTheOrchestratorLosesNoKey() throws IOException {
         createTable("t", 1);
         List.of(
                         "SET gone v EX 3000",
@@ -236,8 +236,7 @@ class EndToEndChecksTest extends BackupFixture {
 
         var result = restore(targetAhead(Duration.ofHours(1))).run();
 
-        assertThat(result.expired()).isEqualTo(3);
-        assertThat(result.rows()).isEqualTo(1);
+        assertThat(result.rows()).isEqualTo(4);
     }
 
     @Test

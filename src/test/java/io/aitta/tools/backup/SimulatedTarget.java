@@ -210,11 +210,6 @@ final class SimulatedTarget implements RestoreTarget, LoadTarget {
     }
 
     @Override
-    public int nodes() {
-        return 1;
-    }
-
-    @Override
     public List<List<String>> indexes(String table) {
         return List.of();
     }

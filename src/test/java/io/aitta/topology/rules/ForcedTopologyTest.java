@@ -71,7 +71,7 @@ class ForcedTopologyTest {
                 .isTrue();
         assertThat(forced.table("t").orElseThrow().message().getRecoveries())
                 .as("the recoveries of a table whose coordinator is replaced")
-                .isEqualTo(2)
+                .isEqualTo(ForcedTopology.SKIPPED_RECOVERY_EPOCHS + 2)
                 .isEqualTo((int) forced.coordinatorOf("t").orElseThrow().term().recoveryEpoch());
         assertThat(PartialTransactions.of(force(old, Map.of(t(0), LOWER)))).containsEntry("t", Turns.NONE);
         assertThat(forced.removed())

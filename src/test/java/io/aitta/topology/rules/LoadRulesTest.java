@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class LoadRulesTest {
     private final TopologyDriver cluster = new TopologyDriver("n1", "n2", "n3");
@@ -100,6 +102,19 @@ class LoadRulesTest {
         cluster.accept(begin(LoadMode.LOAD_MODE_MERGE).build());
         cluster.accept(AdminRequests.dropTable("t"));
         assertThat(cluster.topology().loads()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 5, 1", "3, 5, 5", "3, 1, 3"})
+    void aRestoreRaisesOnlyTheDefaultNumberOfReplicas(int ofTable, int ofBackup, int wanted) {
+        cluster.accept(AdminRequests.setReplicas("t", ofTable));
+        var restore = begin(LoadMode.LOAD_MODE_IF_EMPTY);
+        restore.getBeginBuilder().getDefinitionBuilder().setReplicas(ofBackup);
+
+        cluster.accept(restore.build());
+        cluster.accept(step().setCommitSwitch(beginSwitch()).build());
+
+        assertThat(cluster.table("t").replicas()).isEqualTo(wanted);
     }
 
     @Test

@@ -104,7 +104,7 @@ record PartitionDigests(BackupStorage storage, Path temporary, LongConsumer prog
     private Sum of(List<Part> parts, Predicate<Event> selects) throws IOException {
         var sum = new Sum();
         for (Part part : parts) {
-            try (var rows = new StoredRows(storage, temporary, List.of(part), new RowEncoder(1, 0), progress)) {
+            try (var rows = new StoredRows(storage, temporary, List.of(part), new RowEncoder(1), progress)) {
                 rows.write(
                         part.slots(), (key, row) -> toEvents(key, row, event -> sum.add(event, selects.test(event))));
             } catch (UncheckedIOException failure) {

@@ -73,7 +73,6 @@ public final class Restore {
      * @param startedMillis when that backup began, in Unix milliseconds
      * @param logUntilMillis the time before which all writes were restored with the help of a continuous backup's log,
      *     in Unix milliseconds; 0 if no log was used
-     * @param expired the number of keys that were left out because they had expired
      * @param replacedEarlier the number of tables that the interrupted restore had replaced; their keys are not counted
      * @param usersLeftOut the number of the backup's users that another cluster than their own has rejected, or that
      *     are not authenticated
@@ -87,7 +86,6 @@ public final class Restore {
             List<Restored> tables,
             long rows,
             long bytes,
-            long expired,
             int replacedEarlier,
             int scripts,
             int users,
@@ -95,8 +93,8 @@ public final class Restore {
             List<String> warnings) {}
 
     /**
-     * @param replicas the table's number of replicas after the restore. It may be below {@code replicasBefore}, the
-     *     number in the backup, for example if the cluster has fewer nodes
+     * @param replicas the number of replicas that the table wants after the restore. It differs from
+     *     {@code replicasBefore}, the number in the backup, only if the table existed with another number
      */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
@@ -218,9 +216,8 @@ public final class Restore {
                         plan.backup().startedMillis(),
                         plan.logUntilMillis(),
                         restored,
-                        meter.keys() - loads.count(RowEncoder::expiredButWritten),
+                        meter.keys(),
                         meter.bytes(),
-                        loads.count(RowEncoder::expiredKeys),
                         tables.size() - pending.size(),
                         clusterData.scripts().size(),
                         users.restored(),

@@ -21,7 +21,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -61,15 +60,13 @@ final class RestoreLoads {
 
     /** Begins or resumes the loads, each of which replaces the table of its name in {@code existing}. */
     void begin(Map<String, Table> existing) {
-        int nodes = target.nodes();
         forEachTable(table -> {
             long replaced = existing.getOrDefault(table.name(), Table.getDefaultInstance())
                     .getCreatedEpoch();
             var progress = meter.add(table.bytesToRead());
-            var loader = TableLoader.begin(target.loads(), table.request(choice, replaced, nodes), progress, isStopped);
-            var encoder =
-                    new RowEncoder(loader.load().getVersion(), loader.load().getStartedMillis());
-            begun.put(table.name(), new Load(loader, encoder, progress));
+            var loader = TableLoader.begin(target.loads(), table.request(choice, replaced), progress, isStopped);
+            begun.put(
+                    table.name(), new Load(loader, new RowEncoder(loader.load().getVersion()), progress));
         });
     }
 
@@ -126,10 +123,6 @@ final class RestoreLoads {
     Optional<Table> generationOf(RestoredTable table) {
         return Optional.ofNullable(begun.get(table.name()))
                 .map(load -> load.loader().load().getTable());
-    }
-
-    long count(ToLongFunction<RowEncoder> counter) {
-        return begun.values().stream().map(Load::encoder).mapToLong(counter).sum();
     }
 
     /** Cancels the loads of this restore, also those that only an earlier run has begun. */

@@ -8,11 +8,9 @@ import io.aitta.client.ScanOptions;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
-import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.ListUsersRequest;
-import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoredScript;
@@ -48,9 +46,6 @@ public interface RestoreTarget {
 
     /** The names of the users that are stored in the cluster. */
     List<String> users();
-
-    /** Returns the number of nodes that are up, which limits the number of replicas of a partition. */
-    int nodes();
 
     /** See {@link IndexDefinitions#read}. */
     List<List<String>> indexes(String table);
@@ -120,13 +115,6 @@ public interface RestoreTarget {
             try (scan) {
                 return !scan.hasNext();
             }
-        }
-
-        @Override
-        public int nodes() {
-            return (int) admin(deadline).listNodes(ListNodesRequest.getDefaultInstance()).getNodesList().stream()
-                    .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
-                    .count();
         }
 
         private AdminGrpc.AdminBlockingStub admin() {

@@ -39,8 +39,7 @@ record RestoredTable(TableBackup backup, String name, int partitions, List<Part>
         return backup.options().getOrderedIndex() && !backup.sharded() && partitions == 1;
     }
 
-    /** @param nodes the number of nodes that are up */
-    BeginLoadRequest request(RestoreChoice choice, long replacesEpoch, int nodes) {
+    BeginLoadRequest request(RestoreChoice choice, long replacesEpoch) {
         return BeginLoadRequest.newBuilder()
                 .setTable(name)
                 .setMode(choice.overwrite() ? LoadMode.LOAD_MODE_OVERWRITE : LoadMode.LOAD_MODE_IF_EMPTY)
@@ -48,7 +47,7 @@ record RestoredTable(TableBackup backup, String name, int partitions, List<Part>
                 .setDefinition(CreateTableRequest.newBuilder()
                         .setPartitions(partitions)
                         .setSinglePartition(!backup.sharded())
-                        .setReplicas(Math.max(1, Math.min(backup.replicas(), nodes)))
+                        .setReplicas(Math.max(1, backup.replicas()))
                         .setOptions(backup.options().toBuilder().setOrderedIndex(getsOrderedIndex())))
                 .setDescription("restore")
                 .setSource(choice.source())

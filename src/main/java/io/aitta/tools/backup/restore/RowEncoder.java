@@ -14,30 +14,18 @@ import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.LongAdder;
 
-/** Turns the events of a backup back into stored rows, with a new version. Counts the keys that have expired. Thread-safe. */
+/**
+ * Turns the events of a backup back into stored rows, with a new version. A key keeps its expiry time, even one that seems to have
+ * passed: only its partition judges that. Thread-safe.
+ */
 final class RowEncoder {
     private static final byte[] EMPTY_ROW = {};
 
     private final long version;
-    private final long nowMillis;
-    private final LongAdder leftOut = new LongAdder();
-    private final LongAdder expiredButWritten = new LongAdder();
 
-    /** @param nowMillis the time at which expiry is judged; 0 to keep all keys */
-    RowEncoder(long version, long nowMillis) {
+    RowEncoder(long version) {
         this.version = version;
-        this.nowMillis = nowMillis;
-    }
-
-    long expiredKeys() {
-        return leftOut.sum() + expiredButWritten();
-    }
-
-    /** The separate rows of a key precede its expiry time. So such a key is written even if it has expired, and the node removes it. */
-    long expiredButWritten() {
-        return expiredButWritten.sum();
     }
 
     static void writeElement(ByteString key, ByteString name, ByteString value, RowSink sink) {
@@ -61,13 +49,6 @@ final class RowEncoder {
         StoredValue row = builder.build();
         long dueMillis = Expiry.dueMillis(row);
         if (dueMillis != 0) {
-            if (Expiry.isExpired(row, nowMillis)) {
-                if (PackedRows.separateRows(row) == 0) {
-                    leftOut.increment();
-                    return;
-                }
-                expiredButWritten.increment();
-            }
             expiry.put(new RowLayout.ExpiryEntry(dueMillis, key.getKey()).rowKey(), EMPTY_ROW);
         }
         values.put(RowLayout.value(key.getKey()), row.toByteArray());

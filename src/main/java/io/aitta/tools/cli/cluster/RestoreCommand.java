@@ -35,8 +35,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Restores the tables, scripts and users of a backup, or one table, into the cluster.",
             "This can be another cluster, with other numbers of partitions. Tables get "
-                    + "their old options and search indexes. A table that has data is rejected, unless --overwrite allows the "
-                    + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
+                    + "their old options, numbers of replicas and search indexes. A table that has data is rejected, unless --overwrite allows the "
+                    + "loss of this data. Keys expire at the same time as before.",
             "Users are restored only into another cluster, and never replace a user of the same name. If the backup is "
                     + "not encrypted, they also need --with-users. The exit code is 1 if everything else is restored, but a user is left out.",
             "Each table is loaded beside the existing one, so the nodes need space for both. No table is replaced until all are "
@@ -47,7 +47,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading =
                 """
-        JSON: {"number","started_millis","log_until_millis","rows","bytes","expired","replaced_earlier","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","started_millis","log_until_millis","rows","bytes","replaced_earlier","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -211,7 +211,6 @@ final class RestoreCommand extends AdminCliCommand {
                                 ? " and its log until " + Instant.ofEpochMilli(result.logUntilMillis())
                                 : " of " + Instant.ofEpochMilli(result.startedMillis()))
                         + (result.usersLeftOut() > 0 ? ", left out " + Text.count(result.usersLeftOut(), "user") : "")
-                        + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "")
                         + (result.replacedEarlier() > 0
                                 ? ", not counting the keys of " + Text.count(result.replacedEarlier(), "table")
                                         + " replaced earlier"

@@ -127,7 +127,7 @@ public abstract class CliCommand implements Callable<Integer> {
      * the selected output format.
      */
     public final int print(Supplier<String> text, Supplier<ObjectNode> json) {
-        printText(isJson() ? json.get() + "\n" : text.get());
+        printText(isJson() ? Json.print(json.get()) + "\n" : text.get());
         return ExitStatus.DONE;
     }
 
@@ -152,7 +152,7 @@ public abstract class CliCommand implements Callable<Integer> {
     }
 
     public final void printJson(ObjectNode json) {
-        printText(json + "\n");
+        printText(Json.print(json) + "\n");
     }
 
     public final void printBytes(ByteString bytes) {

@@ -198,7 +198,13 @@ final class TransactionScript {
                                         .booleanValue()
                                 ? Condition.present()
                                 : Condition.absent();
-                    case "version" -> ConditionMixin.version(number(node, "version"));
+                    case "version" ->
+                        ConditionMixin.version(
+                                node.get("version").isTextual()
+                                        ? number(
+                                                "\"version\"",
+                                                node.get("version").textValue())
+                                        : number(node, "version"));
                     default -> Condition.hasValue(value(node));
                 };
         when(text(node, "key"), condition);

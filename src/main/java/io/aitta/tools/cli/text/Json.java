@@ -1,6 +1,7 @@
 package io.aitta.tools.cli.text;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.PropertyNamingStrategies;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -23,7 +24,29 @@ public final class Json {
                 new ObjectMapper().setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE);
     }
 
+    /** JavaScript and jq round larger numbers (RFC 7493, section 2.2). */
+    private static final long MAX_EXACT = (1L << 53) - 1;
+
+    private static final String VERSION = "version";
+
     private Json() {}
+
+    /** Returns the tree as one line, without a newline. A key's version becomes a string if a parser might round the number. */
+    public static String print(ObjectNode json) {
+        if (json.findValues(VERSION).stream().noneMatch(Json::isInexact)) {
+            return json.toString();
+        }
+        var exact = json.deepCopy();
+        exact.findParents(VERSION).stream()
+                .filter(parent -> isInexact(parent.get(VERSION)))
+                .forEach(parent ->
+                        ((ObjectNode) parent).put(VERSION, parent.get(VERSION).asText()));
+        return exact.toString();
+    }
+
+    private static boolean isInexact(JsonNode number) {
+        return number.isLong() && number.longValue() > MAX_EXACT;
+    }
 
     /** Returns the message as one line, without a newline. */
     public static String print(Message message) {

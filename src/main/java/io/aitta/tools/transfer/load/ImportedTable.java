@@ -59,9 +59,9 @@ final class ImportedTable {
             .build();
 
     /** @param obstacle why the table cannot be loaded, even if it is empty */
-    private record Access(KeyLimits limits, long nowMillis, Optional<String> obstacle) {
+    private record Access(KeyLimits limits, Optional<String> obstacle) {
         static Access denied(String obstacle) {
-            return new Access(HIGHEST_LIMITS, System.currentTimeMillis(), Optional.of(obstacle));
+            return new Access(HIGHEST_LIMITS, Optional.of(obstacle));
         }
     }
 
@@ -70,7 +70,10 @@ final class ImportedTable {
     private final AittaTable table;
     private final LoadTarget loads;
     private final Access access;
-    private final long accessNanos;
+
+    // The cluster's time, and when it was read. This machine's wall clock may be wrong.
+    private final long clusterMillis;
+    private final long clusterNanos;
 
     /** The table's generation when the load or the writes began; 0 if there was no table. */
     private long generation;
@@ -84,7 +87,8 @@ final class ImportedTable {
         table = client.table(name).withDeadline(timeout).withConsistency(Consistency.STRONG);
         loads = LoadTarget.of(client);
         access = askForAccess();
-        accessNanos = System.nanoTime();
+        clusterMillis = client.clusterTime().await().toEpochMilli();
+        clusterNanos = System.nanoTime();
     }
 
     private Access askForAccess() {
@@ -93,7 +97,7 @@ final class ImportedTable {
         });
         try {
             var described = loads.describe(name);
-            return new Access(described.getLimits(), described.getNowMillis(), Optional.empty());
+            return new Access(described.getLimits(), Optional.empty());
         } catch (AittaException failure) {
             if (failure.reason() != ErrorReason.PERMISSION_DENIED) {
                 throw failure;
@@ -137,7 +141,7 @@ final class ImportedTable {
 
     /** The cluster's time, in Unix milliseconds. */
     long nowMillis() {
-        return access.nowMillis + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - accessNanos);
+        return clusterMillis + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - clusterNanos);
     }
 
     /** Whether the table is empty and may be loaded. Warns if it is only empty. */

@@ -5,9 +5,7 @@ import static com.google.common.base.Preconditions.checkArgument;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.DetachedWrites;
-import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.RowLayout;
-import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 import org.jspecify.annotations.Nullable;
 
@@ -15,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 final class KeyBuilder {
     private final DetachedWrites writes;
     private final ScratchRows collection;
-    private final long nowMillis;
     private final KeyLoad.Omissions omissions;
     private final RowLayout.Writer out;
     private ByteString key = ByteString.EMPTY;
@@ -29,15 +26,9 @@ final class KeyBuilder {
     /** Whether the parts up to the next one with offset 0 belong to a value that is left out. */
     private boolean isSkipping;
 
-    KeyBuilder(
-            DetachedWrites writes,
-            ScratchRows collection,
-            long nowMillis,
-            KeyLoad.Omissions omissions,
-            RowLayout.Writer out) {
+    KeyBuilder(DetachedWrites writes, ScratchRows collection, KeyLoad.Omissions omissions, RowLayout.Writer out) {
         this.writes = writes;
         this.collection = collection;
-        this.nowMillis = nowMillis;
         this.omissions = omissions;
         this.out = out;
     }
@@ -90,9 +81,7 @@ final class KeyBuilder {
         if (first == null) {
             return;
         }
-        if (Expiry.hasPassed(first.expiresAtMillis(), nowMillis)) {
-            omissions.expired(key);
-        } else if (first.isWholeString()) {
+        if (first.isWholeString()) {
             writes.putString(key, first.elements().get(0).get(0), first.expiresAtMillis(), out);
         } else {
             writeCollection();
@@ -103,11 +92,8 @@ final class KeyBuilder {
     private void writeCollection() {
         var rows = collection.reader();
         byte[] headerKey = RowLayout.value(key);
-        byte[] header = rows.get(headerKey);
-        if (header == null) {
+        if (rows.get(headerKey) == null) {
             omissions.malformed(key, "the collection is empty");
-        } else if (Expiry.isExpired(rows.parse(StoredValue.parser(), header), nowMillis)) {
-            omissions.expired(key);
         } else {
             int bucket = RowLayout.bucketOf(headerKey);
             rows.visit(

@@ -49,8 +49,6 @@ public final class KeyLoad implements AutoCloseable {
         /** The key's elements are malformed, or its parts do not fit together. */
         void malformed(ByteString key, String problem);
 
-        default void expired(ByteString key) {}
-
         /** A key occurs again. Returns whether the new value replaces the earlier one. */
         default boolean replaces(ByteString key) {
             return true;
@@ -169,18 +167,18 @@ public final class KeyLoad implements AutoCloseable {
     }
 
     /**
-     * The rows of all keys. The same keys and arguments give the same rows.
+     * The rows of all keys, including those whose expiry time seems to have passed: only their partition judges that. The same keys
+     * and arguments give the same rows.
      *
      * @param version that of the load
-     * @param nowMillis keys that have expired at this time are left out; 0 keeps all
      */
-    public synchronized TableLoader.Source rows(long version, long nowMillis, Omissions omissions) {
+    public synchronized TableLoader.Source rows(long version, Omissions omissions) {
         return (slots, sink) -> {
             var writes = new DetachedWrites(ElementCodec.ALL_TYPES, version, limits);
             for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
                 try (var rows = new BucketRows(bucket, directory, memoryBytes / BUFFER_DIVISOR, sink);
                         var scratch = new ScratchRows(directory, memoryBytes / BUFFER_DIVISOR)) {
-                    var builder = new KeyBuilder(writes, scratch, nowMillis, omissions, rows);
+                    var builder = new KeyBuilder(writes, scratch, omissions, rows);
                     for (var sorted = partsOf(bucket); sorted.hasNext(); ) {
                         var part = sorted.next();
                         builder.add(RowLayout.keyIn(part.key()), KeyPart.decode(part.content()));

@@ -90,14 +90,13 @@ final class StagedTable implements KeyLoad.Omissions {
         try {
             if (isForLoad) {
                 loader = table.begin(source, keys.estimatedBytes(), listener.ofLoads(), isStopped);
-                loaded = loader.fill(
-                        keys.rows(loader.load().getVersion(), loader.load().getStartedMillis(), this));
+                loaded = loader.fill(keys.rows(loader.load().getVersion(), this));
             }
         } catch (AittaException failure) {
             fallBack(failure);
         }
         if (!isForLoad && !options.skipsErrors()) {
-            keys.rows(1, 0, this).write(SlotRange.ALL, (key, row) -> {
+            keys.rows(1, this).write(SlotRange.ALL, (key, row) -> {
                 TableImport.canStopped(isStopped);
                 listener.working("checking the keys", RowLayout.bucketOf(key), KeyHash.BUCKETS);
             });

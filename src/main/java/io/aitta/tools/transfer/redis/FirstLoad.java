@@ -139,8 +139,7 @@ final class FirstLoad implements AutoCloseable {
                 .build();
         var loader = TableLoader.begin(loads.target(), request, loads.listener(), isStopped);
         try {
-            loader.fill(
-                    pending.keys.rows(loader.load().getVersion(), 0, (key, problem) -> fail(database, key, problem)));
+            loader.fill(pending.keys.rows(loader.load().getVersion(), (key, problem) -> fail(database, key, problem)));
             var commands = new ArrayList<List<ByteString>>();
             commands.add(Element.of("FOLLOW", "START", state.run, LiveImportState.START)
                     .items());

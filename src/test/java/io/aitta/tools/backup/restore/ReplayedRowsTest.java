@@ -73,7 +73,7 @@ class ReplayedRowsTest {
                 .setExpiresAtMillis(FUTURE)
                 .build());
 
-        var stored = storedAt(4_000);
+        var stored = stored();
 
         assertThat(stored.keySet())
                 .containsExactly(RowLayout.value(bytes("h")), new RowLayout.ExpiryEntry(FUTURE, bytes("h")).rowKey());
@@ -90,7 +90,7 @@ class ReplayedRowsTest {
                 .setValue(bytes("x".repeat(3 * Chunks.BYTES + 1)))
                 .build());
 
-        var stored = storedAt(0);
+        var stored = stored();
 
         assertThat(stored).hasSize(2 + 3 + 4);
         assertThat(PackedRows.separateRows(header(stored, "h"))).isEqualTo(3);
@@ -99,16 +99,15 @@ class ReplayedRowsTest {
     }
 
     @Test
-    void aKeyIsRestoredUntilTheMillisecondBeforeItExpires() throws Exception {
+    void aKeyKeepsAnExpiryTimeThatHasLongPassed() throws Exception {
         rows.set(event(Event.Kind.KIND_SET, "k").setExpiresAtMillis(4_001).build());
 
-        assertThat(header(storedAt(4_000), "k").getExpiresAtMillis()).isEqualTo(4_001);
-        assertThat(storedAt(4_001)).isEmpty();
+        assertThat(header(stored(), "k").getExpiresAtMillis()).isEqualTo(4_001);
     }
 
-    private Map<byte[], byte[]> storedAt(long millis) throws Exception {
+    private Map<byte[], byte[]> stored() throws Exception {
         var stored = new TreeMap<byte[], byte[]>(Arrays::compareUnsigned);
-        rows.writeTo(new RowEncoder(1, millis), stored::put);
+        rows.writeTo(new RowEncoder(1), stored::put);
         return stored;
     }
 

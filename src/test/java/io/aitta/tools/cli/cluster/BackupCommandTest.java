@@ -144,12 +144,12 @@ class BackupCommandTest extends SingleNodeFixture {
                 .run("--timeout", "10m", "repl");
         assertThat(result.err())
                 .contains("there is no table 'nosuch' in this cluster")
-                .contains("table 'users' has 1 replicas here, it had 3")
+                .doesNotContain("replicas here")
                 .contains("table 'users' does not get its learners in zone 'west'")
                 .contains("only the table 'users' is restored")
-                .hasLineCount(4);
+                .hasLineCount(3);
         assertThat(result.out()).contains("restored 0 keys");
-        for (String request : new String[] {"GetTopology", "ListTables", "ListNodes"}) {
+        for (String request : new String[] {"GetTopology", "ListTables"}) {
             assertThat(minutes.get("aitta.v1.Admin/" + request)).as(request).isPositive();
         }
     }

@@ -81,13 +81,13 @@ class CommandsTest extends SingleNodeFixture {
         restartVersions();
         shell.run("set", "text", "hi \"there\"");
         assertThat(json("get", "text"))
-                .isEqualTo(tree(
-                        "{'key':'text','found':true,'value':'hi \\\"there\\\"'," + "'encoding':'utf-8','version':1}"));
+                .isEqualTo(tree(versioned(
+                        "{'key':'text','found':true,'value':'hi \\\"there\\\"'," + "'encoding':'utf-8','version':1}")));
         shell.run("set", "bytes", "--hex", "fffe");
         assertThat(json("get", "bytes").get("value").asText()).isEqualTo("//4=");
         assertThat(json("get", "bytes").get("encoding").asText()).isEqualTo("base64");
         assertThat(json("get", "bytes", "--hex").get("value").asText()).isEqualTo("fffe");
-        assertThat(json("set", "text", "x")).isEqualTo(tree("{'key':'text','applied':true,'version':3}"));
+        assertThat(json("set", "text", "x")).isEqualTo(tree(versioned("{'key':'text','applied':true,'version':3}")));
     }
 
     @Test
@@ -115,8 +115,8 @@ class CommandsTest extends SingleNodeFixture {
         expect(shell.run("mget", "b", "x", "a"), 1, "b\ttwo\\tand\\nmore\\\\\nx (not found)\na\t1\n");
         expect(shell.run("mget", "--hex", "a"), 0, "a\t31\n");
         assertThat(json("mget", "a", "x"))
-                .isEqualTo(tree("{'reads':[{'key':'a','found':true,'value':'1',"
-                        + "'encoding':'utf-8','version':1},{'key':'x','found':false}]}"));
+                .isEqualTo(tree(versioned("{'reads':[{'key':'a','found':true,'value':'1',"
+                        + "'encoding':'utf-8','version':1},{'key':'x','found':false}]}")));
     }
 
     @Test
@@ -176,9 +176,10 @@ class CommandsTest extends SingleNodeFixture {
 
     @Test
     void tablesAreCreatedShownAndDropped() throws Exception {
-        var created = shell.run("table", "create", "t", "--partitions", "2", "--replicas", "1");
-        long epoch = createdEpoch("t");
-        expect(created, 0, "table t created: 2 partitions, 1 replica, epoch " + epoch + "\n");
+        // No other test has this name, which would raise the terms of its partitions.
+        var created = shell.run("table", "create", "q", "--partitions", "2", "--replicas", "1");
+        long epoch = createdEpoch("q");
+        expect(created, 0, "table q created: 2 partitions, 1 replica, epoch " + epoch + "\n");
         expect(
                 shell.run("table", "list"),
                 0,
@@ -186,28 +187,28 @@ class CommandsTest extends SingleNodeFixture {
                 TABLE    SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  UNDER-REPLICATED
                 _meta    manual           1         1  never  strong  -                0  -                        0
                 default  manual           1         1  never  strong  -          %7d  -                        0
-                t        auto             2         1  never  strong  -          %7d  -                        0
+                q        auto             2         1  never  strong  -          %7d  -                        0
                 """
                         .formatted(createdEpoch("default"), epoch));
         expect(
-                shell.run("table", "describe", "t"),
+                shell.run("table", "describe", "q"),
                 0,
                 """
                 TABLE  SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  UNDER-REPLICATED
-                t      auto             2         1  never  strong  -          %7d  -                        0
+                q      auto             2         1  never  strong  -          %7d  -                        0
 
                 TABLE  PARTITION    SLOTS       TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
-                t      0            0-8191         1  n1       -            -         -
-                t      1            8192-16383     1  n1       -            -         -
-                t      coordinator  -              1  n1       -            -         -
+                q      0            0-8191         1  n1       -            -         -
+                q      1            8192-16383     1  n1       -            -         -
+                q      coordinator  -              1  n1       -            -         -
                 """
                         .formatted(epoch));
         for (String word : List.of("coordinator", "256")) {
-            assertThat(shell.run("partition", "describe", "t", word).out()).startsWith("t/coordinator: ");
+            assertThat(shell.run("partition", "describe", "q", word).out()).startsWith("q/coordinator: ");
         }
         assertThat(shell.runLine("partition describe default coordinator").err())
                 .contains("has no coordinator");
-        assertThat(json("table", "describe", "t").at("/partitions/1/replicas/0"))
+        assertThat(json("table", "describe", "q").at("/partitions/1/replicas/0"))
                 .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
         var listed = (ObjectNode) json("table", "list").at("/tables/2");
         assertThat(listed.remove("coordinator").at("/replicas/0"))
@@ -215,13 +216,13 @@ class CommandsTest extends SingleNodeFixture {
         assertThat(listed)
                 .isEqualTo(
                         tree(
-                                "{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
+                                "{'name':'q','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
                                         + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
                                         + "'max_value_bytes':0},'learners':{},'under_replicated':0,'sharded':true,'partitions_wanted':0,'recoveries':0,"
                                         + "'voter_zones':[],'primary_zones':[],'initial_recoveries':0,'load_source':'','former_partitions':0}"));
-        expect(shell.run("table", "drop", "t", "--yes"), 0, "table t dropped, epoch " + epoch() + "\n");
-        assertThat(shell.run("table", "drop", "t", "--yes").status()).isEqualTo(1);
-        assertThat(shell.run("table", "describe", "t").status()).isEqualTo(1);
+        expect(shell.run("table", "drop", "q", "--yes"), 0, "table q dropped, epoch " + epoch() + "\n");
+        assertThat(shell.run("table", "drop", "q", "--yes").status()).isEqualTo(1);
+        assertThat(shell.run("table", "describe", "q").status()).isEqualTo(1);
         assertThat(json("table", "create", "u").fieldNames())
                 .toIterable()
                 .containsExactly("epoch", "table", "partitions_not_ready");
@@ -255,7 +256,7 @@ class CommandsTest extends SingleNodeFixture {
                     .matches("(?s)epoch " + epoch()
                             + ", cluster \\S+, orchestrator on n1, 3 of 3 nodes up\n\nNODE  STATE.*")
                     .contains("n3    up     zone2       1  " + three.endpoint(2))
-                    .contains("default          0  0-16383     1  n2       n3, n1       -");
+                    .containsPattern("default          0  0-16383 +\\d+  n2       n3, n1       -");
             assertThat(text.out().lines()).allMatch(line -> line.length() <= 100);
         }
         assertThat(shell.run("partition", "list").out().lines()).hasSize(3);

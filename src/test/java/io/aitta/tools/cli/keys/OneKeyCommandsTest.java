@@ -57,7 +57,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         restartVersions();
         shell.run("set", "a", "1", "--if-absent").prints("OK\n");
         shell.run("set", "a", "2", "--if-present").prints("OK\n");
-        shell.run("set", "a", "3", "--if-version", "2").prints("OK\n");
+        shell.run("set", "a", "3", "--if-version", "" + version(2)).prints("OK\n");
         shell.run("set", "a", "4", "--if-value", "3").prints("OK\n");
         shell.run("get", "a").prints("4\n");
     }
@@ -69,12 +69,14 @@ class OneKeyCommandsTest extends SingleNodeFixture {
                 .fails(1, "aitta set: the condition does not hold, nothing happened: key 'a' has no value\n");
         shell.run("set", "a", "1").prints("OK\n");
         shell.run("set", "a", "2", "--if-absent")
-                .fails(1, "aitta set: the condition does not hold, nothing happened: key 'a' has version 1\n");
-        shell.run("set", "a", "2", "--if-version", "7").fails(1, "key 'a' has version 1\n");
-        shell.run("set", "a", "2", "--if-value", "7").fails(1, "key 'a' has version 1\n");
+                .fails(
+                        1,
+                        versioned("aitta set: the condition does not hold, nothing happened: key 'a' has version 1\n"));
+        shell.run("set", "a", "2", "--if-version", "7").fails(1, versioned("key 'a' has version 1\n"));
+        shell.run("set", "a", "2", "--if-value", "7").fails(1, versioned("key 'a' has version 1\n"));
         shell.run("get", "a").prints("1\n");
         shell.run("-o", "json", "set", "a", "2", "--if-absent")
-                .prints(1, "{\"key\":\"a\",\"applied\":false,\"version\":1}\n");
+                .prints(1, versioned("{\"key\":\"a\",\"applied\":false,\"version\":1}\n"));
     }
 
     @Test
@@ -84,10 +86,10 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         shell.run("set", "a", "3", "--previous").prints("OK\nprevious: one\\ttwo\n");
         shell.run("set", "a", "4", "--previous", "--if-absent").prints(1, "previous: 3\n");
         shell.run("-o", "json", "set", "a", "5", "--previous")
-                .prints("{\"key\":\"a\",\"applied\":true,\"version\":3,"
-                        + "\"previous\":{\"value\":\"3\",\"encoding\":\"utf-8\",\"version\":2}}\n");
+                .prints(versioned("{\"key\":\"a\",\"applied\":true,\"version\":3,"
+                        + "\"previous\":{\"value\":\"3\",\"encoding\":\"utf-8\",\"version\":2}}\n"));
         shell.run("-o", "json", "set", "b", "1", "--previous")
-                .prints("{\"key\":\"b\",\"applied\":true,\"version\":4,\"previous\":null}\n");
+                .prints(versioned("{\"key\":\"b\",\"applied\":true,\"version\":4,\"previous\":null}\n"));
     }
 
     @Test
@@ -95,12 +97,14 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         restartVersions();
         shell.run("set", "a", "1");
         shell.run("del", "a", "--if-version", "9")
-                .fails(1, "aitta del: the condition does not hold, nothing happened: key 'a' has version 1\n");
+                .fails(
+                        1,
+                        versioned("aitta del: the condition does not hold, nothing happened: key 'a' has version 1\n"));
         shell.run("-o", "json", "del", "a", "--if-value", "x", "--previous")
                 .prints(
                         1,
-                        "{\"key\":\"a\",\"applied\":false,\"existed\":true,\"version\":1,"
-                                + "\"previous\":{\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1}}\n");
+                        versioned("{\"key\":\"a\",\"applied\":false,\"existed\":true,\"version\":1,"
+                                + "\"previous\":{\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1}}\n"));
         shell.run("del", "a", "--if-value", "1", "--previous").prints("removed 1 of 1\nprevious: 1\n");
         shell.run("del", "a", "--if-absent").prints(1, "removed 0 of 1\n");
         shell.run("del", "a", "--if-present").fails(1, "key 'a' has no value\n");
@@ -115,16 +119,18 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         assertThat(shell.run("ttl", "a").out()).matches("1h(30m|29m.*s)\n");
         shell.run("-o", "json", "ttl", "a")
                 .printsWithNumber(
-                        "{\"key\":\"a\",\"found\":true,\"version\":1,\"remaining_millis\":#}\n", 5_340_000, 5_400_000);
+                        versioned("{\"key\":\"a\",\"found\":true,\"version\":1,\"remaining_millis\":#}\n"),
+                        5_340_000,
+                        5_400_000);
         shell.run("-o", "json", "get", "a")
                 .printsWithNumber(
-                        "{\"key\":\"a\",\"found\":true,\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1,"
-                                + "\"remaining_millis\":#}\n",
+                        versioned("{\"key\":\"a\",\"found\":true,\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1,"
+                                + "\"remaining_millis\":#}\n"),
                         5_340_000,
                         5_400_000);
         shell.run("persist", "a").prints("OK\n");
         shell.run("ttl", "a").prints("never\n");
-        shell.run("-o", "json", "ttl", "a").prints("{\"key\":\"a\",\"found\":true,\"version\":2}\n");
+        shell.run("-o", "json", "ttl", "a").prints(versioned("{\"key\":\"a\",\"found\":true,\"version\":2}\n"));
         proxied.run("expire", "a", "59.95s").prints("OK\n");
         assertThat(proxy.requests(ExpireRequest.class))
                 .extracting(ExpireRequest::getTimeToLiveMillis)
@@ -169,7 +175,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         shell.run("append", "log", "--hex", "00ff").prints("4\n");
         shell.withInput("xyz")
                 .run("-o", "json", "append", "log", "-")
-                .prints("{\"key\":\"log\",\"version\":3,\"length\":7}\n");
+                .prints(versioned("{\"key\":\"log\",\"version\":3,\"length\":7}\n"));
     }
 
     @Test
@@ -181,7 +187,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         shell.run("incr", "n", "--by", "-40").prints("0\n");
         shell.run("incr", "n", "--by=-5").prints("-5\n");
         shell.run("incr", "--", "n", "-5").prints("-10\n");
-        shell.run("-o", "json", "incr", "n", "0").prints("{\"key\":\"n\",\"version\":7,\"value\":-10}\n");
+        shell.run("-o", "json", "incr", "n", "0").prints(versioned("{\"key\":\"n\",\"version\":7,\"value\":-10}\n"));
         shell.run("set", "n", "x");
         shell.run("incr", "n").fails(3, "(NOT_A_NUMBER)\n");
     }
@@ -255,8 +261,9 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         shell.run("set", "a", "1", "--ttl", "1h");
         shell.run("-o", "json", "mget", "a", "--consistency", "eventual")
                 .printsWithNumber(
-                        "{\"reads\":[{\"key\":\"a\",\"found\":true,\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1,"
-                                + "\"remaining_millis\":#}]}\n",
+                        versioned(
+                                "{\"reads\":[{\"key\":\"a\",\"found\":true,\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1,"
+                                        + "\"remaining_millis\":#}]}\n"),
                         3_540_000,
                         3_600_000);
     }

@@ -31,9 +31,9 @@ class RangeCommandsTest extends SingleNodeFixture {
         shell.run("scan", "--ordered", "--hex", "--limit", "1").prints("a\t31\n");
         shell.run("scan", "--prefix", "z").prints("");
         shell.run("-o", "json", "scan", "--ordered", "--limit", "1")
-                .prints("{\"key\":\"a\",\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1}\n");
+                .prints(versioned("{\"key\":\"a\",\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1}\n"));
         shell.run("-o", "json", "scan", "--ordered", "--limit", "1", "--keys-only")
-                .prints("{\"key\":\"a\",\"version\":1}\n");
+                .prints(versioned("{\"key\":\"a\",\"version\":1}\n"));
     }
 
     @Test

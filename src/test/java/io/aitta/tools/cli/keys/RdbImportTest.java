@@ -105,8 +105,9 @@ class RdbImportTest extends SingleNodeFixture {
         Path second = file(rdb(
                 string("b", "2") + DATABASE_3 + "\374" + littleEndian(9_000_000_000_000L) + string("twice", "new")));
         var result = shell.runLine("import " + first + " " + second);
-        result.prints("imported 3 keys\n");
-        assertThat(result.err()).contains("2 keys were left out");
+        result.prints("imported 4 keys\n");
+        assertThat(result.err()).contains("1 keys were left out");
+        shell.runLine("-t 3 redis exists expired").prints("0\n");
         shell.runLine("redis mget mine a b").prints("0\n1\n2\n");
         shell.runLine("-t 3 get twice").prints("new\n");
         shell.runLine("-t 3 redis pexpiretime twice").prints("9000000000000\n");

@@ -64,7 +64,15 @@ class TxnCommandTest extends SingleNodeFixture {
         shell.run("txn", "--if", "value {a}v 5", "--if", "absent {a}w", "--then", "set {a}w 1", "--else", "get {a}v")
                 .prints("OK\nset {a}w\tOK\n");
         var other = shell.run(
-                "txn", "--if", "version {a}v 1", "--if", "absent {a}w", "--then", "set {a}w 2", "--else", "get {a}v");
+                "txn",
+                "--if",
+                "version {a}v " + version(1),
+                "--if",
+                "absent {a}w",
+                "--then",
+                "set {a}w 2",
+                "--else",
+                "get {a}v");
         other.prints(1, "ELSE\nget {a}v\t5\n");
         assertThat(other.err()).isEqualTo("aitta txn: a condition does not hold; the operations of --else were done\n");
         shell.run("txn", "--if", "present {a}x").fails(1, "aitta txn: a condition does not hold, nothing happened\n");
@@ -74,10 +82,10 @@ class TxnCommandTest extends SingleNodeFixture {
     void inJsonEveryOperationHasItsOwnFields() {
         restartVersions();
         shell.run("-o", "json", "txn", "--then", "set {a}b 1", "--then", "get {a}b", "--then", "get {a}c")
-                .prints("{\"succeeded\":true,\"version\":1,\"results\":["
+                .prints(versioned("{\"succeeded\":true,\"version\":1,\"results\":["
                         + "{\"op\":\"set\",\"key\":\"{a}b\",\"existed\":false,\"version\":1},"
                         + "{\"op\":\"get\",\"key\":\"{a}b\",\"found\":true,\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1},"
-                        + "{\"op\":\"get\",\"key\":\"{a}c\",\"found\":false}]}\n");
+                        + "{\"op\":\"get\",\"key\":\"{a}c\",\"found\":false}]}\n"));
         shell.run(
                         "-o",
                         "json",
@@ -92,12 +100,12 @@ class TxnCommandTest extends SingleNodeFixture {
                         "expire {a}n 1s",
                         "--then",
                         "persist {a}n")
-                .prints("{\"succeeded\":true,\"version\":2,\"results\":["
+                .prints(versioned("{\"succeeded\":true,\"version\":2,\"results\":["
                         + "{\"op\":\"incr\",\"key\":\"{a}n\",\"value\":3,\"version\":2},"
                         + "{\"op\":\"append\",\"key\":\"{a}b\",\"length\":2,\"version\":2},"
                         + "{\"op\":\"del\",\"key\":\"{a}b\",\"existed\":true},"
                         + "{\"op\":\"expire\",\"key\":\"{a}n\",\"existed\":true,\"version\":2},"
-                        + "{\"op\":\"persist\",\"key\":\"{a}n\",\"existed\":true,\"version\":2}]}\n");
+                        + "{\"op\":\"persist\",\"key\":\"{a}n\",\"existed\":true,\"version\":2}]}\n"));
     }
 
     @Test

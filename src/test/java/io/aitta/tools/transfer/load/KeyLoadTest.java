@@ -28,7 +28,6 @@ class KeyLoadTest {
             .setValueBytes(50_000)
             .setNameBytes(50_000)
             .build();
-    private static final long NOW = 1_000;
 
     private final List<String> malformed = new ArrayList<>();
 
@@ -40,8 +39,7 @@ class KeyLoadTest {
         try (var keys = new KeyLoad(directory, memoryBytes, LIMITS)) {
             input.accept(keys);
             var run = new RowRun.Builder();
-            keys.rows(7, NOW, (key, problem) -> malformed.add(key.toStringUtf8()))
-                    .write(SlotRange.ALL, run);
+            keys.rows(7, (key, problem) -> malformed.add(key.toStringUtf8())).write(SlotRange.ALL, run);
             return RowRun.check(run.build(), SlotRange.ALL, 7, bytes -> {}).getTotals();
         }
     }
@@ -79,12 +77,11 @@ class KeyLoadTest {
     }
 
     @Test
-    void replacedExpiredAndRejectedValuesLeaveNoRows() throws IOException {
+    void replacedAndRejectedValuesLeaveNoRows() throws IOException {
         var rows = rowsOf(1 << 20, keys -> {
-            Stream.of("replaced", "expired", "too large", "malformed").forEach(key -> keys.add(members(key, 0), 5_000));
+            Stream.of("replaced", "too large", "malformed").forEach(key -> keys.add(members(key, 0), 5_000));
             keys.add(string("replaced", 1), 0);
             assertThat(keys.add(string("replaced", 50_001), 0)).isPresent();
-            keys.add(string("expired", 1), NOW);
             var large = Element.of("x".repeat(50_001), 1);
             assertThat(keys.add(part("too large", ValueType.VALUE_TYPE_SORTED_SET, 500, i -> large), 0))
                     .isPresent();

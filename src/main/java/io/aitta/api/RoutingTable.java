@@ -373,14 +373,14 @@ public final class RoutingTable {
                     || splitsByItself() && redisMode() != RedisMode.REDIS_MODE_STANDALONE;
         }
 
-        /** Whether the table has several partitions, and must hide that from Redis clients. */
-        public boolean isSplitSingleRedis() {
-            return ids.length > 1 && table.hasCoordinator() && !isRedisCluster();
+        /** Whether the table has several partitions, and a coordinator for the requests across them. */
+        public boolean isCoordinated() {
+            return ids.length > 1 && table.hasCoordinator();
         }
 
-        /** Whether the commands of a Redis connection keep their order across partitions, now or after a split. */
+        /** Whether the commands of a plain Redis client keep their order across partitions, now or after a split. */
         public boolean ordersPipelinesAcrossPartitions() {
-            return !isRedisCluster() && table.getOptions().getPipelineOrder() != PipelineOrder.PIPELINE_ORDER_PARTITION;
+            return table.getOptions().getPipelineOrder() != PipelineOrder.PIPELINE_ORDER_PARTITION;
         }
 
         /** @throws ApiException if a merge of release 0.4.0 has paused the table */

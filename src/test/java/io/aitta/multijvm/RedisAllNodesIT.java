@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.RedisMode;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.redis.port.RespClient;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -39,13 +41,23 @@ class RedisAllNodesIT {
     }
 
     @Test
-    void inClusterModeTheRepliesOfTheNodesAddUp() {
+    void onlyForClusterClientsTheRepliesOfTheNodesAddUp() {
         create(CreateTableRequest.newBuilder().setName("as-cluster").setPartitions(1));
         connect(2).call("SUBSCRIBE", "sum");
 
+        var observer = connect(1);
+        assertThat(observer.call("PUBSUB", "NUMSUB", "sum")).isEqualTo(List.of("sum", 1L));
+        assertThat(observer.call("PUBSUB", "CHANNELS", "sum")).isEqualTo(List.of("sum"));
+
+        observer.call("CLUSTER", "SLOTS");
+        assertThat(observer.call("PUBSUB", "NUMSUB", "sum")).isEqualTo(List.of("sum", 0L));
+        assertThat(observer.call("PUBSUB", "CHANNELS", "sum")).isEqualTo(List.of());
+
+        create(CreateTableRequest.newBuilder()
+                .setName("only-cluster")
+                .setOptions(TableOptions.newBuilder().setRedisMode(RedisMode.REDIS_MODE_CLUSTER)));
         assertThat(connect(2).call("PUBSUB", "NUMSUB", "sum")).isEqualTo(List.of("sum", 1L));
         assertThat(connect(1).call("PUBSUB", "NUMSUB", "sum")).isEqualTo(List.of("sum", 0L));
-        assertThat(connect(1).call("PUBSUB", "CHANNELS", "sum")).isEqualTo(List.of());
     }
 
     private void subscriptionsOfAllNodesAreListedOnce() {
@@ -119,7 +131,9 @@ class RedisAllNodesIT {
     }
 
     private void create(CreateTableRequest.Builder request) {
-        cluster = stage.shared(Cluster.Plan.of(3));
+        if (cluster == null) {
+            cluster = stage.shared(Cluster.Plan.of(3));
+        }
         cluster.client(Duration.ofSeconds(30)).admin().createTable(request.build());
         table = request.getName();
     }

@@ -90,6 +90,8 @@ public final class Client extends Recipient {
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
     boolean followsRedirects;
+
+    RoutingEvidence routingEvidence = new RoutingEvidence();
     // The counters of CLIENT LIST. Only the connection's thread writes them.
     volatile long commands;
     volatile long bytesIn;
@@ -179,6 +181,16 @@ public final class Client extends Recipient {
 
     public void setReadLevel(ReadLevel readLevel) {
         this.readLevel = readLevel;
+    }
+
+    /** Whether the connection has shown that it belongs to a Redis Cluster client, by a command or by its keys. */
+    boolean knowsCluster() {
+        return followsRedirects || routingEvidence.isConclusive();
+    }
+
+    /** Whether the connection gets the weaker guarantees of a Redis Cluster in a table, instead of those of a single Redis. */
+    public boolean hasClusterRules(RoutingTable.TableRoutes routes) {
+        return knowsCluster() && routes.isRedisCluster();
     }
 
     public void setFollowsRedirects(boolean followsRedirects) {
@@ -374,6 +386,7 @@ public final class Client extends Recipient {
         caller = null;
         readLevel = ReadLevel.STRONG;
         followsRedirects = false;
+        routingEvidence = new RoutingEvidence();
         endTransaction();
     }
 }

@@ -14,10 +14,9 @@ import java.util.Set;
  * Decides which fragments of one connection may run at the same time.
  *
  * <ul>
- *   <li>A table that presents itself as a single Redis has one {@link PartitionQueue} for all its partitions, so commands
- *       take effect in the order of the connection.
- *   <li>A table that presents itself as a Redis Cluster, or whose pipeline order is {@code partition}, has a queue for
- *       each partition, and the queues run concurrently.
+ *   <li>A table has one {@link PartitionQueue} for all its partitions, so commands take effect in the order of the connection.
+ *   <li>For a connection that {@linkplain Client#hasClusterRules knows the cluster}, or with the pipeline order {@code partition},
+ *       there is a queue for each partition, and the queues run concurrently.
  *       A fragment for the coordinator shares keys with any of them. So it waits until they are empty, and later fragments for
  *       partitions wait for it.
  * </ul>
@@ -38,7 +37,9 @@ final class FragmentQueues {
 
     /** The id of a fragment's queue. */
     static PartitionId queueOf(Fragment fragment) {
-        return fragment.table.isSplitSingleRedis() && fragment.table.ordersPipelinesAcrossPartitions()
+        return fragment.table.isCoordinated()
+                        && fragment.table.ordersPipelinesAcrossPartitions()
+                        && !fragment.run.hasClusterRules
                 ? fragment.partition.coordinator()
                 : fragment.partition;
     }

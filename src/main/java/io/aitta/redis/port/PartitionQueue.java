@@ -122,7 +122,7 @@ final class PartitionQueue {
     /** Lets the estimate of a split repeat {@link #isLongRunOfWrites} for other partitions. */
     private void describeRun(List<Fragment> group) {
         var first = group.get(0);
-        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS && first.usesLane() && !first.table.isRedisCluster()) {
+        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS && first.usesLane() && !first.run.hasClusterRules) {
             WriteRun.of(runFrom(group).map(fragment -> fragment.slots).iterator())
                     .ifPresent(run ->
                             group.forEach(fragment -> fragment.run.context().setRun(run)));

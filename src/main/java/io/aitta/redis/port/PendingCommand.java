@@ -51,6 +51,9 @@ final class PendingCommand {
     /** Whether an earlier step of a command with several steps, such as FT.DROPINDEX, may have written. */
     boolean hasWritten;
 
+    /** {@link Client#hasClusterRules} when the command began. Its follow-up fragments must use the same queues. */
+    boolean hasClusterRules;
+
     int fragmentsLeft;
     /** The serialized size of the outcomes that the fragments of {@link #plan} have returned so far. */
     long outcomeBytes;

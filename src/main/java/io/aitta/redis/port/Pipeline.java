@@ -228,6 +228,13 @@ final class Pipeline {
         run.fragmentsLeft = plan.fragments().size();
         if (run.fragmentsLeft == 0) {
             finish(run);
+        } else if (!isContinued) {
+            var first = plan.fragments().get(0);
+            if (first.table.isRedisCluster() && run.fragmentsLeft == 1 && first.slots.first() == first.slots.last()) {
+                client.routingEvidence.observe(
+                        first.table, first.slots.first(), services.node().self().value());
+            }
+            run.hasClusterRules = client.hasClusterRules(first.table);
         }
         for (Fragment fragment : plan.fragments()) {
             fragment.run = run;

@@ -2,8 +2,10 @@ package io.aitta.redis.port;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.record.v1.Subscriber;
+import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.commands.Arguments;
 import io.aitta.redis.commands.RedisException;
@@ -48,11 +50,16 @@ public final class RedisQueries {
     }
 
     /**
-     * Whether a command should describe only the node that receives it. This applies to a table that presents itself as
-     * a Redis Cluster, because cluster clients ask every node and combine the replies themselves.
+     * Whether a command should describe only the node that receives it. Cluster clients ask every node, and combine
+     * the replies themselves. They may do so on new connections, which only the Redis mode cluster marks as theirs.
      */
     public static boolean isPerNode(Request request) {
-        return request.replication().isCluster();
+        var routing = request.routes();
+        return request.replication().isCluster()
+                && (request.client.knowsCluster()
+                        || routing.table(NumberedDatabases.settingsTableOf(routing::hasTable, request.client.table))
+                                        .redisMode()
+                                == RedisMode.REDIS_MODE_CLUSTER);
     }
 
     /**

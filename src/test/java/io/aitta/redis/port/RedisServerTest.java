@@ -1,11 +1,13 @@
 package io.aitta.redis.port;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.FreePorts;
 import io.aitta.api.FakeTopology;
+import io.aitta.common.KeyHash;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -42,6 +44,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
@@ -103,6 +106,44 @@ class RedisServerTest {
         assertThat(client.reply()).isEqualTo("OK");
         assertThat(client.reply()).isEqualTo("2");
         assertThat(client.reply()).isEqualTo("PONG");
+    }
+
+    /** The table is sharded, and n1 has the primaries of its lower half, with the keys b and c. */
+    @ParameterizedTest
+    @CsvSource({"nothing, false", "command, true", "keys, true"})
+    void aPipelineKeepsItsOrderUnlessTheConnectionKnowsTheCluster(String shownBy, boolean overtakes) {
+        var topology = withRedisPorts(FakeTopology.of(4, "default", 64), "n1").toBuilder();
+        topology.getPartitionsBuilderList().subList(32, 64).forEach(partition -> partition
+                .getReplicasBuilderList()
+                .forEach(replica -> replica.setNode(replica.getNode().equals("n1") ? "n2" : "n1")));
+        open.topology.publish(topology.build());
+        if (shownBy.equals("command")) {
+            client.call("CLUSTER", "SLOTS");
+        }
+        IntStream.range(0, 200)
+                .mapToObj(i -> "key" + i)
+                .filter(key -> shownBy.equals("nothing") || KeyHash.slotOf(key.getBytes(UTF_8)) < KeyHash.SLOTS / 2)
+                .forEach(key -> client.call("GET", key));
+
+        var late = new CompletableFuture<WriteReply>();
+        var sent = new AtomicInteger();
+        var hasOvertaken = new CompletableFuture<Boolean>();
+        open.partitions.onWrite = (partition, operation) -> {
+            if (sent.getAndIncrement() == 0) {
+                return late;
+            }
+            hasOvertaken.complete(!late.isDone());
+            return null;
+        };
+        client.write("SET b 1\r\nSET c 2\r\n");
+        // The pause can only hide a fault, and never fail the test.
+        hasOvertaken
+                .copy()
+                .completeOnTimeout(false, overtakes ? 30_000 : 200, TimeUnit.MILLISECONDS)
+                .join();
+        late.complete(new Rejection(ErrorReason.DISK_FULL, "disk full"));
+        assertThat(List.of(client.reply(), client.reply())).containsExactlyInAnyOrder("-OOM disk full", "OK");
+        assertThat(hasOvertaken).isCompletedWithValue(overtakes);
     }
 
     @Test
@@ -467,8 +508,10 @@ class RedisServerTest {
         for (int i = 0; i < 4_000; i++) {
             open.partitions.putForScans("unread" + i + "x".repeat(1_000));
         }
-        long before = commands();
         try (var other = open.client()) {
+            // The fake partitions cannot show one state of all keys, which cluster clients do not need.
+            List.of(client, other).forEach(each -> each.call("CLUSTER", "SLOTS"));
+            long before = commands();
             other.write("KEYS unread*\r\n".repeat(40));
             for (int i = 0; i < 40; i++) {
                 assertThat(client.call("KEYS", "unread*")).asList().hasSize(4_000);

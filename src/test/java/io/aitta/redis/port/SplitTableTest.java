@@ -226,9 +226,29 @@ class SplitTableTest extends RedisNodeFixture {
     @Test
     void inClusterModeACommandForSeveralPartitionsKeepsItsPlaceInAPipeline() {
         table = aitta.createTable(SplitRedis.PARTITIONS).name();
-        var redis = send(
-                connect(), "SET a 1", "SET b 2", "MGET a b", "MSET a 3 b 4", "INCR b", "GET a", "DEL a b", "GET b");
+        var redis = connect();
+        redis.call("CLUSTER", "SLOTS");
+        send(redis, "SET a 1", "SET b 2", "MGET a b", "MSET a 3 b 4", "INCR b", "GET a", "DEL a b", "GET b");
         expect(redis, "OK", "OK", "[1, 2]", "OK", "5", "3", "2", "null");
+    }
+
+    @Test
+    void aPlainClientSeesOneStateOfAShardedTable() {
+        table = aitta.createTable(SplitRedis.PARTITIONS).name();
+        var redis = connect();
+        var writer = connect();
+        redis.call("SET", "name0", "1");
+        var continues = new AtomicBoolean(true);
+        var renames = repeat(continues, round -> writer.call("RENAME", "name" + round, "name" + (round + 1)));
+        try {
+            for (int round = 0; round < 50; round++) {
+                assertThat(redis.call("DBSIZE")).isEqualTo(1L);
+                assertThat(redis.call("KEYS", "*")).asList().hasSize(1);
+            }
+        } finally {
+            continues.set(false);
+        }
+        renames.join();
     }
 
     @Test

@@ -170,7 +170,7 @@ public final class ScanCommands {
 
     /** Whether a command on all keys must show one state. Neither cluster mode nor READONLY promises that. */
     static boolean needsOneState(Request request) {
-        return !request.table().isRedisCluster() && request.client.readLevel() == ReadLevel.STRONG;
+        return !request.client.hasClusterRules(request.table()) && request.client.readLevel() == ReadLevel.STRONG;
     }
 
     /**

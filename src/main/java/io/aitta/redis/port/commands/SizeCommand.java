@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * arrive during a scan share the following scan.
  *
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
- * large to scan gets an error, unless the operator has chosen estimates. A table that has several partitions and
- * presents itself as a single Redis is counted in one state, or gets an error. Thread-safe.
+ * large to scan gets an error, unless the operator has chosen estimates. A table that has several partitions
+ * is counted in one state, or gets an error, unless the connection has the rules of a Redis Cluster. Thread-safe.
  */
 public final class SizeCommand {
     /**

@@ -37,6 +37,9 @@ public enum Feature {
     /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
     SUPERVISED_LOADS(6),
 
+    /** An export to CSV has the columns for expiry times and row numbers, which the import of release 0.6.0 rejects. */
+    NUMBERED_CSV(7),
+
     /** Users with the role monitor, which release 0.6.0 does not know. */
     MONITOR_ROLE(7),
 

@@ -4,11 +4,16 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.dataformat.csv.CsvParser;
 import com.fasterxml.jackson.dataformat.csv.CsvSchema;
+import com.google.common.primitives.Bytes;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,10 +22,18 @@ import org.jspecify.annotations.Nullable;
 final class CsvReader implements RowReader {
     private final CsvParser csv;
     private final @Nullable List<String> columns;
+    private final RowNumbers numbers = new RowNumbers();
     private long line;
 
     CsvReader(InputStream in) throws IOException {
-        csv = RowFormat.CSV_FACTORY.createParser(RowFormat.utf8(in));
+        byte[] header = RowFormat.CSV.header();
+        byte[] start = in.readNBytes(header.length + 1);
+        if (start.length > 0 && Bytes.indexOf(header, start) == 0) {
+            throw new IOException(
+                    "the input ends before its first row: it is truncated, or its export has not completed");
+        }
+        csv = RowFormat.CSV_FACTORY.createParser(
+                RowFormat.utf8(new SequenceInputStream(new ByteArrayInputStream(start), in)));
         csv.setSchema(CsvSchema.emptySchema());
         csv.enable(CsvParser.Feature.WRAP_AS_ARRAY);
         csv.nextToken();
@@ -58,10 +71,12 @@ final class CsvReader implements RowReader {
             throw new Row.InvalidRowException(
                     "there are " + columns.size() + " columns, but this row has " + fields.size());
         }
-        return Row.of(column -> {
+        UnaryOperator<@Nullable String> field = column -> {
             int at = columns.indexOf(column);
             return at < 0 ? null : fields.get(at);
-        });
+        };
+        numbers.add(field);
+        return Row.of(field);
     }
 
     /** Returns the fields of the next row that is not blank; null at the end. */
@@ -83,6 +98,11 @@ final class CsvReader implements RowReader {
             }
         } while (fields.isEmpty() || fields.size() == 1 && fields.get(0).isEmpty());
         return fields;
+    }
+
+    @Override
+    public Optional<String> missingRows() {
+        return numbers.problem();
     }
 
     @Override

@@ -5,6 +5,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The {@linkplain RowFormat#rowEnd end of the last row} is held back until the export is complete. So an import
  * rejects the output of an export that has failed or was killed, also in a pipe, or in a copy without the checkpoint.
+ * An empty output is a complete export, so one that ends before its first row leaves a {@linkplain RowFormat#firstByte first byte}.
  * Not thread-safe.
  */
 public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
@@ -36,6 +38,8 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     private final Checkpoint checkpoint;
     private ByteArrayOutputStream buffer = new ByteArrayOutputStream();
     private long flushedBytes;
+    private long rows;
+    private boolean isFinished;
 
     private ExportFile(OutputStream out, @Nullable FileChannel file, RowFormat format, Checkpoint checkpoint) {
         this.out = out;
@@ -43,13 +47,15 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         this.format = format;
         this.checkpoint = checkpoint;
         flushedBytes = writtenBytes(format, checkpoint);
-        buffer.writeBytes(flushedBytes == 0 ? format.header() : format.rowEnd());
+        rows = checkpoint.state().totals().rows();
+        if (flushedBytes > 0) {
+            buffer.writeBytes(format.rowEnd());
+        }
     }
 
     /** The size of the file at a checkpoint; 0 if it has no rows. */
     private static long writtenBytes(RowFormat format, Checkpoint checkpoint) {
-        long bytes = checkpoint.state().sinkBytes();
-        return bytes > format.header().length ? bytes - format.rowEnd().length : 0;
+        return Math.max(0, checkpoint.state().sinkBytes() - format.rowEnd().length);
     }
 
     /** Returns the path of the file's checkpoint. */
@@ -91,7 +97,7 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
                 other ->
                         "'" + file + "' was started as " + other + "; it cannot be continued as " + what + START_AGAIN);
         if (checkpoint.isEmpty()) {
-            if (Files.exists(file) && endsWithinRow(file)) {
+            if (Files.exists(file) && !isComplete(file, format)) {
                 throw new IOException("'" + file + "' is incomplete, and its progress file is missing" + START_AGAIN);
             }
             return Optional.empty();
@@ -109,6 +115,10 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         long size = writtenBytes(format, checkpoint);
         var channel = lock(file);
         channel.truncate(size).position(size);
+        if (size == 0) {
+            // The first row overwrites it.
+            channel.write(ByteBuffer.wrap(new byte[] {format.firstByte()}), 0);
+        }
         return new ExportFile(Channels.newOutputStream(channel), channel, format, checkpoint);
     }
 
@@ -130,11 +140,17 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         return channel;
     }
 
-    private static boolean endsWithinRow(Path file) throws IOException {
+    private static boolean isComplete(Path file, RowFormat format) throws IOException {
         try (var in = Files.newInputStream(file)) {
-            in.skipNBytes(Math.max(0, Files.size(file) - 1));
-            int last = in.read();
-            return last >= 0 && last != '\n';
+            try {
+                var reader = format.read(in);
+                while (reader.next() != null) {
+                    // The reader counts the rows.
+                }
+                return reader.missingRows().isEmpty();
+            } catch (IOException | Row.InvalidRowException truncated) {
+                return false;
+            }
         }
     }
 
@@ -150,7 +166,10 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     @Override
     public CompletionStage<Boolean> write(Object origin, Row row) {
         try {
-            format.write(row, buffer);
+            if (rows == 0) {
+                buffer.writeBytes(format.header());
+            }
+            format.write(row, ++rows, buffer);
             if (buffer.size() >= BUFFER_BYTES) {
                 flush();
             }
@@ -168,7 +187,14 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
 
     @Override
     public void finish() throws IOException {
+        flush();
+        buffer.reset();
+        buffer.writeBytes(rows == 0 ? format.emptyFile() : format.lastRowEnd());
         writeAllBut(0);
+        if (file != null) {
+            file.truncate(flushedBytes);
+        }
+        isFinished = true;
     }
 
     private void writeAllBut(int heldBytes) throws IOException {
@@ -193,6 +219,9 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     public void close() throws IOException {
         if (file != null) {
             file.close();
+        } else if (flushedBytes == 0 && !isFinished) {
+            out.write(format.firstByte());
+            out.flush();
         }
     }
 }

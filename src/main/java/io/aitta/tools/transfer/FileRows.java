@@ -14,8 +14,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The rows of a file, as the source of an import. A resumed import skips as many rows as its checkpoint has counted.
  * The checkpoint's cursor is a checksum of these rows, so the rows after them may be corrected, but no others.
+ *
+ * @param isPartial whether rows of the export were left out on purpose. Otherwise that is a failure after the last row
  */
-public record FileRows(InputStream in, RowFormat format) implements Pump.Source<FileRows.Line> {
+public record FileRows(InputStream in, RowFormat format, boolean isPartial) implements Pump.Source<FileRows.Line> {
     /**
      * The origin of a row.
      *
@@ -55,6 +57,12 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
             }
             while (move(reader, row++, checksum, pump)) {
                 pump.reached(0, cursorOf(checksum));
+            }
+            var missing = reader.missingRows();
+            if (missing.isPresent() && !isPartial) {
+                pump.invalid(
+                        new Line(reader.line(), row),
+                        missing.get() + "; copy or export it again. If you have selected these rows, add --partial");
             }
         } catch (IOException e) {
             String problem = e instanceof CharacterCodingException ? "not UTF-8" : e.getMessage();

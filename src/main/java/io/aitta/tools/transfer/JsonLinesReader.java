@@ -9,6 +9,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Reads one JSON object from each line. Blank lines and unknown fields are ignored. */
@@ -21,7 +23,11 @@ final class JsonLinesReader implements RowReader {
 
     private static final int READ_CHARACTERS = 8_192;
 
+    /** These may have any type, because the files of other programs may have such fields with another meaning. */
+    private static final Set<String> ADDED_FIELDS = Set.of(RowFormat.EXPIRES_AT, RowFormat.NUMBER, RowFormat.LAST);
+
     private final BufferedReader in;
+    private final RowNumbers numbers = new RowNumbers();
     private long line;
 
     /** The characters from {@link #start} to {@link #end} were read from the file, and have not been parsed yet. */
@@ -99,7 +105,7 @@ final class JsonLinesReader implements RowReader {
         return true;
     }
 
-    private static Row parse(char[] text, int from, int length) throws IOException {
+    private Row parse(char[] text, int from, int length) throws IOException {
         Map<String, String> fields = new HashMap<>();
         boolean hasElements = false;
         try (JsonParser json = RowFormat.JSON_FACTORY.createParser(text, from, length)) {
@@ -115,7 +121,9 @@ final class JsonLinesReader implements RowReader {
                     continue;
                 }
                 json.skipChildren();
-                if (RowFormat.COLUMNS.contains(name) && token != JsonToken.VALUE_NULL) {
+                if (ADDED_FIELDS.contains(name) && token != JsonToken.VALUE_NULL) {
+                    fields.put(name, json.getText());
+                } else if (RowFormat.COLUMNS.contains(name) && token != JsonToken.VALUE_NULL) {
                     boolean right = name.equals(RowFormat.REMAINING) || name.equals(RowFormat.OFFSET)
                             ? token == JsonToken.VALUE_NUMBER_INT
                             : token == JsonToken.VALUE_STRING;
@@ -131,11 +139,17 @@ final class JsonLinesReader implements RowReader {
         } catch (JsonProcessingException e) {
             throw new Row.InvalidRowException("not JSON: " + e.getOriginalMessage());
         }
+        numbers.add(fields::get);
         var row = Row.of(fields::get);
         if (hasElements && row.isString()) {
             throw new Row.InvalidRowException("field value is of the wrong type");
         }
         return row;
+    }
+
+    @Override
+    public Optional<String> missingRows() {
+        return numbers.problem();
     }
 
     @Override

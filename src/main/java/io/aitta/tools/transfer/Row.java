@@ -25,13 +25,24 @@ import org.jspecify.annotations.Nullable;
  * @param offset the number of elements in the key's earlier rows. The row with offset 0 replaces any existing value of
  *     the key
  * @param remainingMillis the remaining time to live, which must be positive; empty if it never expires
+ * @param expiresAtMillis in a file, the cluster's time at which {@code remainingMillis} ends; empty if that counts from now
  */
-public record Row(ByteString key, ValueType type, long offset, List<Element> elements, OptionalLong remainingMillis) {
+public record Row(
+        ByteString key,
+        ValueType type,
+        long offset,
+        List<Element> elements,
+        OptionalLong remainingMillis,
+        OptionalLong expiresAtMillis) {
     static final String UTF_8 = "utf-8";
     static final String BASE64 = "base64";
 
     /** CSV needs a type of its own for the parts of a string, because their text could also be a whole string. */
     private static final String PARTS_OF_STRING = "bitmap";
+
+    public Row(ByteString key, ValueType type, long offset, List<Element> elements, OptionalLong remainingMillis) {
+        this(key, type, offset, elements, remainingMillis, OptionalLong.empty());
+    }
 
     public Row(ByteString key, ByteString value, OptionalLong remainingMillis) {
         this(key, ValueType.VALUE_TYPE_STRING, 0, List.of(new Element(List.of(value))), remainingMillis);
@@ -40,6 +51,11 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
     /** Returns this row with another time to live, which must be positive. */
     public Row expiringAfter(long millis) {
         return new Row(key, type, offset, elements, OptionalLong.of(millis));
+    }
+
+    /** Returns this row with an expiry time, in Unix milliseconds. */
+    public Row expiringAt(long millis) {
+        return new Row(key, type, offset, elements, remainingMillis, OptionalLong.of(millis));
     }
 
     /** Whether the row is a whole string. */
@@ -129,15 +145,18 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         if (keyBytes.isEmpty()) {
             throw new InvalidRowException("the key is empty; a key has at least one byte");
         }
-        var remaining = millis(field.apply(RowFormat.REMAINING));
+        var remaining = millis(RowFormat.REMAINING, field);
+        // A program that makes a key permanent may know only the first field.
+        var expiresAt = remaining.isEmpty() ? remaining : millis(RowFormat.EXPIRES_AT, field);
         String typeName = Strings.nullToEmpty(field.apply(RowFormat.TYPE));
         boolean isInParts = typeName.equals(PARTS_OF_STRING);
         var type = ValueTypes.named(typeName.isEmpty() || isInParts ? "string" : typeName)
                 .orElseThrow(() -> new InvalidRowException("there is no type '" + typeName + "'"));
         Function<String, ByteString> decode = text -> decode("value", text, RowFormat.ENCODING, field);
-        return type == ValueType.VALUE_TYPE_STRING && !isInParts
+        var row = type == ValueType.VALUE_TYPE_STRING && !isInParts
                 ? new Row(keyBytes, decode.apply(value), remaining)
                 : new Row(keyBytes, type, offset(field.apply(RowFormat.OFFSET)), elements(value, decode), remaining);
+        return expiresAt.isEmpty() ? row : row.expiringAt(expiresAt.getAsLong());
     }
 
     private static long offset(@Nullable String text) {
@@ -183,20 +202,21 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         }
     }
 
-    /** @param remaining null or empty if the key never expires */
-    private static OptionalLong millis(@Nullable String remaining) {
-        if (remaining == null || remaining.isEmpty()) {
+    /** Empty if the column is missing or empty. */
+    private static OptionalLong millis(String column, UnaryOperator<@Nullable String> field) {
+        String text = field.apply(column);
+        if (text == null || text.isEmpty()) {
             return OptionalLong.empty();
         }
         try {
-            long millis = Long.parseLong(remaining);
+            long millis = Long.parseLong(text);
             if (millis > 0) {
                 return OptionalLong.of(millis);
             }
         } catch (NumberFormatException e) {
             // Reported below, together with non-positive numbers.
         }
-        throw new InvalidRowException("remaining_millis is a whole number above 0, not '" + remaining + "'");
+        throw new InvalidRowException(column + " is a whole number above 0, not '" + text + "'");
     }
 
     /** A row in a file is invalid. */

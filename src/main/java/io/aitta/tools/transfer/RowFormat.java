@@ -15,31 +15,34 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
 
 /**
  * The supported file formats, both in UTF-8. Data that is not valid UTF-8 is base64-encoded, as indicated by an
  * encoding field.
  *
  * <pre>
- * {"key":"a","value":"1","encoding":"utf-8"}
- * {"key":"/w==","key_encoding":"base64","value":"","encoding":"utf-8","remaining_millis":60000}
- * {"key":"h","type":"hash","offset":0,"value":[["name","Ann"],["age","41"]],"encoding":"utf-8"}
+ * {"key":"a","value":"1","encoding":"utf-8","export_row":1}
+ * {"key":"/w==","key_encoding":"base64","value":"","encoding":"utf-8","remaining_millis":60000,"expires_at_millis":1798761660000,"export_row":2}
+ * {"key":"h","type":"hash","offset":0,"value":[["name","Ann"],["age","41"]],"encoding":"utf-8","export_row":3,"export_end":true}
  * </pre>
+ *
+ * <p>The {@link RowNumbers} are fields of the rows, and no header or trailer, so that other programs find a key in every line.
  */
 public enum RowFormat {
     /** One JSON object on each line. */
-    JSONL("}\n") {
+    JSONL("}\n", ",\"" + RowFormat.LAST + "\":true}\n") {
         @Override
         byte[] header() {
             return new byte[0];
         }
 
         @Override
-        void write(Row row, ByteArrayOutputStream out) throws IOException {
+        void write(Row row, long number, ByteArrayOutputStream out) throws IOException {
             try (JsonGenerator json = JSON_FACTORY.createGenerator(out)) {
                 json.writeStartObject();
                 json.writeStringField(KEY, Row.encode(row.key()));
@@ -58,46 +61,39 @@ public enum RowFormat {
                 if (row.remainingMillis().isPresent()) {
                     json.writeNumberField(REMAINING, row.remainingMillis().getAsLong());
                 }
+                if (row.expiresAtMillis().isPresent()) {
+                    json.writeNumberField(EXPIRES_AT, row.expiresAtMillis().getAsLong());
+                }
+                json.writeNumberField(NUMBER, number);
                 json.writeEndObject();
             }
             out.write('\n');
         }
-
-        @Override
-        RowReader read(InputStream in) {
-            return new JsonLinesReader(in);
-        }
     },
 
     /** Comma-separated values (RFC 4180). The first line names the columns. Lines end with a newline alone. */
-    CSV("\"\n") {
+    CSV("\"\n", "true\"\n") {
         @Override
         byte[] header() {
-            return (String.join(",", COLUMNS) + "\n").getBytes(StandardCharsets.UTF_8);
+            return headerOf(COLUMNS);
         }
 
         @Override
-        void write(Row row, ByteArrayOutputStream out) throws IOException {
-            try (CsvGenerator csv = CSV_FACTORY.createGenerator(out)) {
-                csv.setSchema(CSV_SCHEMA);
-                csv.writeStartArray();
-                csv.writeString(Row.encode(row.key()));
-                csv.writeString(Row.encodingOf(row.key()));
-                csv.writeString(row.text());
-                csv.writeString(row.encoding());
-                csv.writeString(
-                        row.remainingMillis().isPresent()
-                                ? Long.toString(row.remainingMillis().getAsLong())
-                                : "");
-                csv.writeString(row.typeName());
-                csv.writeString(Long.toString(row.offset()));
-                csv.writeEndArray();
-            }
+        void write(Row row, long number, ByteArrayOutputStream out) throws IOException {
+            writeCsv(row, List.of(textOf(row.expiresAtMillis()), Long.toString(number), ""), out);
+        }
+    },
+
+    /** CSV before {@link io.aitta.common.Feature#NUMBERED_CSV}. Only exports choose it. */
+    PLAIN_CSV("\"\n", "\"\n") {
+        @Override
+        byte[] header() {
+            return headerOf(PLAIN_COLUMNS);
         }
 
         @Override
-        RowReader read(InputStream in) throws IOException {
-            return new CsvReader(in);
+        void write(Row row, long number, ByteArrayOutputStream out) throws IOException {
+            writeCsv(row, List.of(), out);
         }
     };
 
@@ -108,7 +104,12 @@ public enum RowFormat {
     static final String REMAINING = "remaining_millis";
     static final String TYPE = "type";
     static final String OFFSET = "offset";
-    static final List<String> COLUMNS = List.of(KEY, KEY_ENCODING, VALUE, ENCODING, REMAINING, TYPE, OFFSET);
+    static final String EXPIRES_AT = "expires_at_millis";
+    static final String NUMBER = "export_row";
+    static final String LAST = "export_end";
+    static final List<String> COLUMNS =
+            List.of(KEY, KEY_ENCODING, VALUE, ENCODING, REMAINING, TYPE, OFFSET, EXPIRES_AT, NUMBER, LAST);
+    private static final List<String> PLAIN_COLUMNS = COLUMNS.subList(0, COLUMNS.indexOf(EXPIRES_AT));
 
     /**
      * Raises Jackson's limit on the length of a string, whose default is too low for a value of maximum size in Base64.
@@ -134,15 +135,40 @@ public enum RowFormat {
             .configure(CsvGenerator.Feature.ALWAYS_QUOTE_STRINGS, true)
             .build();
 
-    static final CsvSchema CSV_SCHEMA = CsvSchema.builder()
-            .addColumns(COLUMNS, CsvSchema.ColumnType.STRING)
-            .build()
-            .withLineSeparator("\n");
+    private static final CsvSchema CSV_SCHEMA = CsvSchema.emptySchema().withLineSeparator("\n");
 
     private final String rowEnd;
+    private final String lastRowEnd;
 
-    RowFormat(String rowEnd) {
+    RowFormat(String rowEnd, String lastRowEnd) {
         this.rowEnd = rowEnd;
+        this.lastRowEnd = lastRowEnd;
+    }
+
+    private static byte[] headerOf(List<String> columns) {
+        return (String.join(",", columns) + "\n").getBytes(StandardCharsets.UTF_8);
+    }
+
+    private static String textOf(OptionalLong number) {
+        return number.isPresent() ? Long.toString(number.getAsLong()) : "";
+    }
+
+    private static void writeCsv(Row row, List<String> moreFields, ByteArrayOutputStream out) throws IOException {
+        try (CsvGenerator csv = CSV_FACTORY.createGenerator(out)) {
+            csv.setSchema(CSV_SCHEMA);
+            csv.writeStartArray();
+            csv.writeString(Row.encode(row.key()));
+            csv.writeString(Row.encodingOf(row.key()));
+            csv.writeString(row.text());
+            csv.writeString(row.encoding());
+            csv.writeString(textOf(row.remainingMillis()));
+            csv.writeString(row.typeName());
+            csv.writeString(Long.toString(row.offset()));
+            for (String field : moreFields) {
+                csv.writeString(field);
+            }
+            csv.writeEndArray();
+        }
     }
 
     /** The last bytes of each row that {@link #write} writes. A row without them is invalid. */
@@ -150,17 +176,38 @@ public enum RowFormat {
         return rowEnd.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Returns the file header. */
+    /** Replaces the {@link #rowEnd} of the last row, and marks that row. */
+    byte[] lastRowEnd() {
+        return lastRowEnd.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** An export without rows. In CSV, it must differ from a file that was cut after its {@link #header}. */
+    byte[] emptyFile() {
+        return (this == JSONL ? this : PLAIN_CSV).header();
+    }
+
+    /** The first byte of every export with rows. Alone, it is a truncated file. */
+    byte firstByte() {
+        return this == JSONL ? (byte) '{' : header()[0];
+    }
+
+    /** Returns what precedes the first row. */
     abstract byte[] header();
 
-    /** Appends a row and its line terminator. */
-    abstract void write(Row row, ByteArrayOutputStream out) throws IOException;
+    /**
+     * Appends a row and its line terminator.
+     *
+     * @param number from 1
+     */
+    abstract void write(Row row, long number, ByteArrayOutputStream out) throws IOException;
 
-    abstract RowReader read(InputStream in) throws IOException;
+    RowReader read(InputStream in) throws IOException {
+        return this == JSONL ? new JsonLinesReader(in) : new CsvReader(in);
+    }
 
     /** Returns the format with this name: {@code jsonl} or {@code csv}. */
     public static Optional<RowFormat> named(String name) {
-        return Arrays.stream(values())
+        return Stream.of(JSONL, CSV)
                 .filter(format -> format.word().equalsIgnoreCase(name))
                 .findFirst();
     }

@@ -1,6 +1,7 @@
 package io.aitta.tools.transfer;
 
 import java.io.IOException;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Reads rows, one at a time. Not thread-safe. */
@@ -18,4 +19,7 @@ interface RowReader {
 
     /** The one-based line number at which the last row started. */
     long line();
+
+    /** After the last row, what the file lacks: see {@link RowNumbers}. */
+    Optional<String> missingRows();
 }

@@ -1,6 +1,7 @@
 package io.aitta.tools.transfer;
 
 import com.google.common.base.Suppliers;
+import com.google.common.math.LongMath;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -20,8 +21,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -32,14 +35,16 @@ import java.util.function.Supplier;
  *     io.aitta.client.AittaTable#scanPage}
  * @param commands runs a Redis command, and waits for its reply
  * @param snapshots reads the collections that do not fit into one reply
+ * @param clock the cluster's time
  */
 public record TableRows(
         Function<ByteString, CompletionStage<ScanPage>> pages,
         Function<List<ByteString>, RedisReply> commands,
-        KeySnapshots snapshots)
+        KeySnapshots snapshots,
+        LongSupplier clock)
         implements Pump.Source<Object> {
-    /** A reply of PTTL. */
-    private static final long NEVER_EXPIRES = -1;
+    /** @param arrivedNanos the times to live count from here, however long a slow reader of the export delays the rows */
+    private record Fetched(ScanPage page, long arrivedNanos) {}
 
     /** Whether a scan finds any key. A page can be empty although later pages are not. */
     public static boolean hasKeys(AittaTable table) {
@@ -55,15 +60,16 @@ public record TableRows(
     @Override
     public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
         var cursor = ByteString.copyFrom(from.cursor());
-        var coming = pages.apply(cursor);
+        var coming = fetch(cursor);
         while (true) {
-            ScanPage page = await(coming, cursor, pump);
+            var fetched = await(coming, cursor, pump);
+            ScanPage page = fetched.page();
             cursor = page.cursor();
             if (!page.isLast()) {
-                coming = pages.apply(cursor);
+                coming = fetch(cursor);
             }
             for (ScanEntry entry : page.entries()) {
-                read(entry, pump);
+                read(entry, fetched.arrivedNanos(), pump);
             }
             if (page.isLast()) {
                 // No checkpoint: the empty cursor of the last page would mean the beginning.
@@ -73,10 +79,14 @@ public record TableRows(
         }
     }
 
-    private ScanPage await(CompletionStage<ScanPage> coming, ByteString cursor, Pump<Object> pump) {
+    private CompletionStage<Fetched> fetch(ByteString cursor) {
+        return pages.apply(cursor).thenApply(page -> new Fetched(page, System.nanoTime()));
+    }
+
+    private Fetched await(CompletionStage<Fetched> coming, ByteString cursor, Pump<Object> pump) {
         for (int tries = 1; ; tries++) {
             try {
-                return (tries == 1 ? coming : pages.apply(cursor))
+                return (tries == 1 ? coming : fetch(cursor))
                         .toCompletableFuture()
                         .get();
             } catch (ExecutionException failed) {
@@ -91,18 +101,23 @@ public record TableRows(
         }
     }
 
-    private void read(ScanEntry entry, Pump<Object> pump) throws IOException {
-        Consumer<Row> rows = row -> pump.write(new Object(), row);
+    private void read(ScanEntry entry, long arrivedNanos, Pump<Object> pump) throws IOException {
         var rest = entry.value().timeToLive().stream()
                 .mapToLong(Duration::toMillis)
                 .findAny();
+        long expiresAtMillis = rest.isEmpty()
+                ? 0
+                : LongMath.saturatedAdd(
+                        clock.getAsLong() - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - arrivedNanos),
+                        rest.getAsLong());
+        Consumer<Row> rows = row -> pump.write(new Object(), rest.isEmpty() ? row : row.expiringAt(expiresAtMillis));
         if (entry.type() == ValueType.VALUE_TYPE_STRING && !entry.isLargeBitmap()) {
             rows.accept(new Row(entry.key(), entry.value().bytes(), rest));
             return;
         }
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
         if (entry.isLargeBitmap() || !readAtOnce(entry, splitter::add)) {
-            readSnapshot(entry.key(), pump::canStopped, rows);
+            readSnapshot(entry.key(), pump);
         }
         splitter.flush();
     }
@@ -125,14 +140,17 @@ public record TableRows(
         return isWhole;
     }
 
-    private void readSnapshot(ByteString key, Runnable canStopped, Consumer<Row> rows) throws IOException {
-        // The snapshot has the expiry time by the cluster's clock, so the cluster is asked how much of it remains.
-        Supplier<Long> remaining = Suppliers.memoize(
-                () -> commands.apply(Element.of("PTTL", key).items()).getInteger());
-        snapshots.read(key, canStopped, (stored, row) -> {
-            long millis = stored.expiresAtMillis() == 0 ? NEVER_EXPIRES : remaining.get();
-            if (millis == NEVER_EXPIRES || millis > 0) {
-                rows.accept(millis > 0 ? row.expiringAfter(millis) : row);
+    private void readSnapshot(ByteString key, Pump<Object> pump) throws IOException {
+        // The time is read once, so that the key cannot expire between two of its rows.
+        Supplier<Long> now = Suppliers.memoize(clock::getAsLong);
+        snapshots.read(key, pump::canStopped, (stored, row) -> {
+            long millis = stored.expiresAtMillis();
+            if (millis == 0 || millis > now.get()) {
+                pump.write(
+                        new Object(),
+                        millis == 0
+                                ? row
+                                : row.expiringAfter(millis - now.get()).expiringAt(millis));
             }
         });
     }

@@ -124,7 +124,7 @@ class ImportLimitsTest {
                 },
                 totals -> {});
         var in = new ByteArrayInputStream(file.toString().getBytes(StandardCharsets.UTF_8));
-        pump.run(new FileRows(in, RowFormat.JSONL));
+        pump.run(new FileRows(in, RowFormat.JSONL, false));
         return pump.totals();
     }
 }

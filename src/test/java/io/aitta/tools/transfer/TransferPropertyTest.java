@@ -119,7 +119,8 @@ class TransferPropertyTest {
             var checkpoint = out.checkpoint().every(Duration.ofNanos(saveIntervalNanos));
             // A killed process does not save its checkpoint once more.
             byte[][] saved = {Files.readAllBytes(ExportFile.sidecarOf(file))};
-            var source = new TableRows(pages.compose(cursor -> remember(saved, cursor)), null, null);
+            var source = new TableRows(
+                    pages.compose(cursor -> remember(saved, cursor)), null, null, () -> 1_800_000_000_000L);
             try {
                 assertThat(new Pump<>(out, checkpoint, failure -> false, totals -> {}).run(source))
                         .isTrue();
@@ -212,7 +213,7 @@ class TransferPropertyTest {
             throws IOException {
         var checkpoint = FileRows.checkpoint(FileRows.sidecarOf(file), "t", resume);
         var pump = new Pump<FileRows.Line>(sink, checkpoint, failure -> false, totals -> {});
-        assertThat(pump.run(new FileRows(in, format))).isTrue();
+        assertThat(pump.run(new FileRows(in, format, false))).isTrue();
         return pump.totals();
     }
 
@@ -236,7 +237,9 @@ class TransferPropertyTest {
 
     @Example
     void anExportOfOtherRowsIsNotResumed() throws IOException {
-        ExportFile.begin(file, RowFormat.JSONL, "table a").close();
+        try (var export = ExportFile.begin(file, RowFormat.JSONL, "table a")) {
+            export.finish();
+        }
         assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, "table b"))
                 .hasMessageContaining("was started as table a; it cannot be continued as table b");
         Files.delete(ExportFile.sidecarOf(file));

@@ -148,7 +148,12 @@ public final class RowsAtCut implements Pump.Source<Object> {
             }
             long remaining = key.expiresAtMillis().orElse(Long.MAX_VALUE) - current.nowMillis;
             if (remaining > 0 && isWanted.test(key.name())) {
-                pump.write(new Object(), key.expiresAtMillis().isPresent() ? row.expiringAfter(remaining) : row);
+                pump.write(
+                        new Object(),
+                        key.expiresAtMillis().isPresent()
+                                ? row.expiringAfter(remaining)
+                                        .expiringAt(key.expiresAtMillis().getAsLong())
+                                : row);
             }
         });
     }

@@ -6,6 +6,7 @@ import io.aitta.tools.cli.text.Durations;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -18,12 +19,16 @@ final class ExpiryMixin {
                     + "2030-01-31T12:00:00Z (default: never).")
     private @Nullable String expires;
 
+    boolean isGiven() {
+        return expires != null;
+    }
+
     /** Empty if the token never expires. Call it once, because a duration counts from the call. */
-    Optional<Instant> time() {
+    Optional<Instant> time(Supplier<Instant> clock) {
         if (expires == null) {
             return Optional.empty();
         }
-        var now = Instant.now();
+        var now = clock.get();
         try {
             String absolute = Durations.parse(expires)
                     .map(life -> now.plus(life).truncatedTo(ChronoUnit.SECONDS).toString())

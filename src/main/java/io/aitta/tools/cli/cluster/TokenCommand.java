@@ -9,6 +9,7 @@ import io.aitta.tools.cli.command.CommandGroup;
 import io.aitta.tools.cli.command.ConnectionSecurity;
 import io.aitta.tools.cli.command.ValueFiles;
 import io.aitta.tools.cli.text.Json;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -63,7 +64,7 @@ final class TokenCommand extends CommandGroup {
             try {
                 roles.forEach(role -> grants.addAll(Grant.parse(role)));
                 line = TokenFile.line(name, token, grants, !withholdsScripts, allowsFlush)
-                        + expiry.time()
+                        + expiry.time(Instant::now)
                                 .map(time -> " " + TokenFile.EXPIRES + time)
                                 .orElse("");
             } catch (IllegalArgumentException wrong) {

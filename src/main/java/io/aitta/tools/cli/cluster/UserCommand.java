@@ -89,7 +89,7 @@ final class UserCommand extends CommandGroup {
         private ExpiryMixin expiry;
 
         final boolean hasTokenOptions() {
-            return hash != null || expiry.time().isPresent();
+            return hash != null || expiry.isGiven();
         }
 
         /**
@@ -98,7 +98,7 @@ final class UserCommand extends CommandGroup {
          * @param change sends the request with the given hash and expiry, which is 0 for never
          */
         final int issueToken(String what, BiFunction<String, Long, ChangeUserResponse> change) {
-            var expires = expiry.time();
+            var expires = expiry.time(() -> client().clusterTime().await());
             long expiresMillis = expires.map(Instant::toEpochMilli).orElse(0L);
             if (hash != null) {
                 return printChange(what, change.apply(hash, expiresMillis));

@@ -5,11 +5,14 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.space.Turns;
 import io.aitta.platform.config.Directories;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Table;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupSource;
 import io.aitta.tools.backup.restore.RowsAtCut;
@@ -23,6 +26,7 @@ import io.aitta.tools.cli.command.Values;
 import io.aitta.tools.cli.text.Json;
 import io.aitta.tools.cli.text.Text;
 import io.aitta.tools.transfer.Checkpoint;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.ExportFile;
 import io.aitta.tools.transfer.IndexDefinitions;
 import io.aitta.tools.transfer.KeySnapshots;
@@ -53,7 +57,8 @@ import picocli.CommandLine.Option;
         name = "export",
         description = {
             "Exports the keys and values of a table to a file or a Redis server, with their times to live.",
-            "A row has the fields key, key_encoding, value, encoding and remaining_millis. Keys and "
+            "A row has the fields key, key_encoding, value, encoding, remaining_millis and expires_at_millis. Its number "
+                    + "is export_row, and the last row has export_end, so that 'import' notices missing rows. Keys and "
                     + "values that are not UTF-8 are in base64. Each partition is exported from a snapshot, one "
                     + "partition after the other. Keys that exist all the time are exported exactly once.",
             "A collection has one or more rows with its type, the offset of the row's first element, and an array "
@@ -159,9 +164,35 @@ final class ExportCommand extends CliCommand {
     private int toRows() throws IOException {
         RowFormat format = transfer.format();
         boolean resume = transfer.resume();
-        requireNoIndexes(settings().table());
-        try (ExportFile file = open(format, resume)) {
+        ExportFile file = null;
+        try {
+            requireNoIndexes(settings().table());
+            warnOfOtherDatabases();
+            int version = TransferMixin.topologyOf(this).getClusterVersion();
+            boolean isPlain = format == RowFormat.CSV && !Feature.NUMBERED_CSV.isEnabledAt(version);
+            file = open(isPlain ? RowFormat.PLAIN_CSV : format, resume);
             return file == null ? nothingToResume() : run(file);
+        } finally {
+            if (file != null) {
+                file.close();
+            } else if (transfer.isPipe()) {
+                // The reader of the pipe must not take this for an empty table.
+                ExportFile.to(io().out(), format).close();
+            }
+        }
+    }
+
+    /** An import from Redis takes all databases, so a user may expect that of an export too. */
+    private void warnOfOtherDatabases() {
+        if (tableOption().isPresent() || !settings().table().equals(NumberedDatabases.FIRST)) {
+            return;
+        }
+        var others = TransferMixin.topologyOf(this).getTablesList().stream()
+                .map(Table::getName)
+                .filter(name -> NumberedDatabases.TABLES.indexOf(name) > 0)
+                .toList();
+        if (!others.isEmpty()) {
+            warn("only database 0 is exported; export these databases with --table: " + String.join(", ", others));
         }
     }
 
@@ -226,13 +257,11 @@ final class ExportCommand extends CliCommand {
             throw CommandException.badInput("file " + Text.quote(transfer.name())
                     + " exists already; add --overwrite to replace it, or --resume to continue it");
         }
-        if (Files.exists(path)) {
-            // Read one key before the old file is replaced, so that the file is kept if the cluster, the table or the
-            // permission is missing.
-            reads.applyTo(table())
-                    .scanPage(range(), ScanOptions.DEFAULT.relaxed().keysOnly().limit(1), ByteString.EMPTY)
-                    .await();
-        }
+        // Read first, so that no file is created or replaced if the cluster, the table or a permission is missing.
+        reads.applyTo(table())
+                .scanPage(range(), ScanOptions.DEFAULT.relaxed().keysOnly().limit(1), ByteString.EMPTY)
+                .await();
+        needsCut();
         var file = ExportFile.begin(path, format, description);
         deleteIfExists(copyDirectory());
         return file;
@@ -243,7 +272,8 @@ final class ExportCommand extends CliCommand {
      * and compared on resume.
      */
     private String description(RowFormat format) {
-        return format.word() + " of " + TransferMixin.identityOf(settings().table(), TransferMixin.topologyOf(this))
+        return format.word() + " rows of "
+                + TransferMixin.identityOf(settings().table(), TransferMixin.topologyOf(this))
                 + (prefix == null ? "" : ", prefix " + prefix)
                 + (tag == null ? "" : ", tag " + tag);
     }
@@ -282,7 +312,7 @@ final class ExportCommand extends CliCommand {
             }
             throw new CommandException(
                     ExitStatus.of(e),
-                    CommandException.describe(e) + "; add '--consistency eventual --overwrite' to export only your"
+                    CommandException.describe(e) + "; add '--consistency eventual' to export only your"
                             + " keys, of which a transaction across partitions may then appear in part");
         }
     }
@@ -321,7 +351,8 @@ final class ExportCommand extends CliCommand {
         return new TableRows(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor),
                 command -> table.execute(command).await(),
-                snapshots);
+                snapshots,
+                new ClusterClock(client()));
     }
 
     @SuppressWarnings("try")
@@ -393,6 +424,7 @@ final class ExportCommand extends CliCommand {
                         progress,
                         "stop it, and continue with '--follow --resume --repair', which copies these keys again");
             }
+            warnOfOtherDatabases();
             if (mode != Mode.COPY) {
                 progress.enable();
             }

@@ -72,8 +72,9 @@ import picocli.CommandLine.Parameters;
             "RDB files are checked before any table changes. Database 0 goes into --table, and database N into the "
                     + "table N, which is created. Give all files of a Redis Cluster to one command.",
             "A row needs a key and a value. Their encoding is utf-8 (the default) or base64. With "
-                    + "remaining_millis the key expires after that time, without it never. Keys that are not in "
-                    + "the file stay as they are.",
+                    + "remaining_millis the key expires after that time, without it never. If the row also has "
+                    + "expires_at_millis, as in an export, the key expires then. Keys that are not in "
+                    + "the file stay as they are. A file of 'export' that lacks rows is an error.",
             "FILE.import.progress records the progress, and --resume continues from there. It may write "
                     + "a few rows again, which does no harm. RDB files, and the rows for an empty table, are read again "
                     + "from their beginning.",
@@ -85,8 +86,8 @@ import picocli.CommandLine.Parameters;
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
                     + "the command with --finish, and start the writers on Aitta. Both need the role admin for the "
                     + "tables, and their default --timeout is 30s. See docs/operating/migration.md.",
-            "If the URL names any node of a Redis Cluster, --follow takes all its primaries, into a table that may be "
-                    + "sharded. It follows failovers and reshardings there."
+            "If the URL names any node of a Redis Cluster, the import takes all its primaries, into a table that may be "
+                    + "sharded. --follow also follows failovers and reshardings there."
         },
         footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}; with --detach {\"tables\"}; "
                 + "with --verify {\"keys\",\"different\",\"changing\"}",
@@ -161,6 +162,13 @@ final class ImportCommand extends CliCommand {
             description = "Use ordinary writes even for an empty table, so that its watchers see each key.")
     private boolean asWrites;
 
+    @Option(
+            names = "--partial",
+            description =
+                    "The input is only a part on purpose: some rows of an export, some shards of a Redis Cluster, or "
+                            + "a replica without its primary. From a URL, only that server is read.")
+    private boolean partial;
+
     private int worst = ExitStatus.DONE;
 
     @Override
@@ -172,6 +180,10 @@ final class ImportCommand extends CliCommand {
         }
         if (detach && (follows() || !transfer.isRedis())) {
             throw CommandException.badInput("--detach needs a redis:// or rediss:// URL, and no --follow or --finish");
+        }
+        if (partial && (follows() || detach || verify.isRequested())) {
+            throw CommandException.badInput(
+                    "--partial cannot be combined with --follow, --finish, --detach or --verify");
         }
         if (!moreFiles.isEmpty() && !transfer.isRdb()) {
             throw CommandException.badInput("only RDB files can be imported together");
@@ -244,7 +256,7 @@ final class ImportCommand extends CliCommand {
                 }
             }
             boolean canResume = !transfer.isPipe() && Files.isRegularFile(transfer.path());
-            var result = rdb.commit(canResume ? Optional.of(progressFile(transfer.path())) : Optional.empty());
+            var result = rdb.commit(canResume ? Optional.of(progressFile(transfer.path())) : Optional.empty(), partial);
             progress.finish(result.rows(), rdb.readBytes());
             return report(result, "keys");
         } catch (IOException | UncheckedIOException e) {
@@ -313,7 +325,7 @@ final class ImportCommand extends CliCommand {
         }
         try {
             boolean complete =
-                    runPump(pump, new FileRows(new BufferedInputStream(read, 1 << 16), format), tables, sink);
+                    runPump(pump, new FileRows(new BufferedInputStream(read, 1 << 16), format, partial), tables, sink);
             long rows = (complete ? pump.totals() : checkpoint.state().totals()).rows();
             progress.finish(rows, read.getCount());
             return report(new ImportResult(rows, sink.corrected(pump.totals()).minus(before), complete), "rows");
@@ -390,7 +402,7 @@ final class ImportCommand extends CliCommand {
         }
 
         private ImportResult copy() throws IOException {
-            try (var source = new RedisRows(address, temporary)) {
+            try (var source = new RedisRows(address, temporary, partial)) {
                 source.caveats().forEach(this::warn);
                 requireNoIndexes();
                 String into = tableOf(address.database().orElse(0)) + " of cluster "

@@ -109,7 +109,12 @@ final class RdbExportMixin {
         boolean takesAll = command().tableOption().isEmpty() && chosen.equals(NumberedDatabases.FIRST);
         var names = takesAll ? NumberedDatabases.TABLES : List.of(chosen);
         var databases = new TreeMap<Integer, Table>();
-        var tables = TransferMixin.topologyOf(command()).getTablesList();
+        var topology = TransferMixin.topologyOf(command());
+        if (takesAll && topology.getFiltered()) {
+            throw CommandException.rejected(
+                    "an export of all databases needs the grant 'read-only' for all tables; give --table");
+        }
+        var tables = topology.getTablesList();
         tables.stream()
                 .filter(table -> names.contains(table.getName()))
                 .forEach(table -> databases.put(names.indexOf(table.getName()), table));

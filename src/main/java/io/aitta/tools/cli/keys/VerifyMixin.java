@@ -7,6 +7,7 @@ import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;
 import io.aitta.tools.cli.command.ProgressMixin;
 import io.aitta.tools.cli.text.Json;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.redis.Comparison;
 import io.aitta.tools.transfer.redis.LiveImport;
 import io.aitta.tools.transfer.redis.RedisAddress;
@@ -133,7 +134,12 @@ final class VerifyMixin {
                     .client()
                     .table(name)
                     .withDeadline(command().timeoutOption().orElse(LiveImport.TIMEOUT));
-            found = found.plus(Comparison.run(table, address, database, listener(name, found.keys(), progress)));
+            found = found.plus(Comparison.run(
+                    table,
+                    new ClusterClock(command().client()),
+                    address,
+                    database,
+                    listener(name, found.keys(), progress)));
         }
         return found;
     }

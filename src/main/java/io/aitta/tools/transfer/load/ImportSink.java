@@ -30,7 +30,7 @@ public final class ImportSink<O> implements Pump.Sink<O> {
     private final ToIntFunction<O> databaseOf;
     private final boolean createsTables;
     private final Checkpoint checkpoint;
-    private final Map<Integer, RowWriter> writers = new HashMap<>();
+    private final Map<Integer, Pump.Sink<Object>> writers = new HashMap<>();
 
     /** The origins that the pump counts as written, but that are only staged. */
     private long uncommitted;
@@ -61,11 +61,22 @@ public final class ImportSink<O> implements Pump.Sink<O> {
                 staged = tables.stage(database, table, true);
                 checkpoint.freeze();
             } else {
-                writers.put(database, tables.writerOf(table, createsTables));
+                writers.put(database, keepingExpiryTimes(tables.writerOf(table, createsTables), table));
             }
         }
         tables.warnIfLargeBitmap(database, row);
         return staged == null ? requireNonNull(writers.get(database)).write(origin, row) : stage(staged, origin, row);
+    }
+
+    /** A write has a time to live, so that is what remains until the row's expiry time. An expired row counts as imported. */
+    private static Pump.Sink<Object> keepingExpiryTimes(RowWriter writer, ImportedTable table) {
+        return (origin, row) -> {
+            if (row.expiresAtMillis().isEmpty()) {
+                return writer.write(origin, row);
+            }
+            long left = row.expiresAtMillis().getAsLong() - table.nowMillis();
+            return left > 0 ? writer.write(origin, row.expiringAfter(left)) : completedFuture(true);
+        };
     }
 
     private CompletionStage<Boolean> stage(StagedTable staged, O origin, Row row) {
@@ -73,7 +84,10 @@ public final class ImportSink<O> implements Pump.Sink<O> {
             return completedFuture(false);
         }
         long millis = row.remainingMillis().orElse(0);
-        var problem = staged.keys.add(row, millis == 0 ? 0 : LongMath.saturatedAdd(staged.table.nowMillis(), millis));
+        var problem = staged.keys.add(
+                row,
+                row.expiresAtMillis()
+                        .orElse(millis == 0 ? 0 : LongMath.saturatedAdd(staged.table.nowMillis(), millis)));
         uncommitted += (problem.isEmpty() ? 1 : 0) - (origin.equals(counted) ? 1 : 0);
         counted = problem.isEmpty() ? origin : null;
         rejected = problem.isEmpty() ? null : row.key();

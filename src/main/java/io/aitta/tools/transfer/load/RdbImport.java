@@ -40,6 +40,9 @@ public final class RdbImport {
      */
     private static final int CONCLUSIVE_SLOTS = 512;
 
+    /** In the files of a cluster, a range without keys is a missing shard if evenly hashed keys leave it empty less often than this. */
+    private static final double CONCLUSIVE_CHANCE = 1e-4;
+
     /** {@code redis-cli --rdb -} cannot remove the mark with which a server ends a snapshot. */
     private static final int END_MARK_BYTES = 40;
 
@@ -98,9 +101,14 @@ public final class RdbImport {
         return readBytes;
     }
 
-    /** @param progressFile for the tables that have keys; empty if the import cannot be resumed */
-    public ImportResult commit(Optional<Path> progressFile) throws IOException {
-        warnOfMissingShard();
+    /**
+     * @param progressFile for the tables that have keys; empty if the import cannot be resumed
+     * @param isPartial whether the files of some shards were left out on purpose
+     */
+    public ImportResult commit(Optional<Path> progressFile, boolean isPartial) throws IOException {
+        if (!isPartial) {
+            requireAllShards();
+        }
         Totals totals = tables.commit(checksums.hash().toString(), progressFile).plus(new Totals(0, 0, failed, 0));
         if (items > totals.rows()) {
             tables.listener
@@ -110,7 +118,7 @@ public final class RdbImport {
         return new ImportResult(items, totals, true);
     }
 
-    private void warnOfMissingShard() {
+    private void requireAllShards() {
         int first = 0;
         int size = 0;
         for (int from = usedSlots.nextClearBit(0); from < KeyHash.SLOTS; ) {
@@ -121,11 +129,19 @@ public final class RdbImport {
             }
             from = usedSlots.nextClearBit(to);
         }
-        if (isOfCluster ? size >= SLOTS_OF_SMALL_SHARD : Math.min(size, usedSlots.cardinality()) >= CONCLUSIVE_SLOTS) {
-            tables.listener
-                    .ofLoads()
-                    .warn("the keys are from a Redis Cluster, and none is in the slots " + first + " to "
-                            + (first + size - 1) + "; make sure that you import the file of every shard");
+        int used = usedSlots.cardinality();
+        String problem =
+                "the keys are from a Redis Cluster, and none is in the slots " + first + " to " + (first + size - 1);
+        boolean mayLackShard = isOfCluster && size >= SLOTS_OF_SMALL_SHARD;
+        if (Math.min(size, used) >= CONCLUSIVE_SLOTS
+                || mayLackShard
+                        && used > 0
+                        && used * Math.pow(1 - (double) size / KeyHash.SLOTS, used - 1) < CONCLUSIVE_CHANCE) {
+            throw new TableImport.BadInput(
+                    problem + ". No key was imported; give the file of every shard to one command,"
+                            + " or add --partial to import only these");
+        } else if (mayLackShard) {
+            tables.listener.ofLoads().warn(problem + "; make sure that you import the file of every shard");
         }
     }
 

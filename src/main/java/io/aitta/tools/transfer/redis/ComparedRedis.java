@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.LongSupplier;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
@@ -78,10 +79,10 @@ final class ComparedRedis implements AutoCloseable {
         return missing;
     }
 
-    List<KeySummary> read(List<ByteString> keys, long horizonMillis) {
+    List<KeySummary> read(List<ByteString> keys, long horizonMillis, LongSupplier clock) {
         var found = new HashMap<ByteString, KeySummary>();
         byOwner(keys).forEach((primary, names) -> {
-            var expiryTimes = expiryTimes(primary, names, horizonMillis);
+            var expiryTimes = expiryTimes(primary, names, horizonMillis - clock.getAsLong());
             var prefetched = primary.prefetch(names);
             for (int i = 0; i < names.size(); i++) {
                 found.put(names.get(i), read(primary, prefetched.get(i), expiryTimes.get(i), horizonMillis));
@@ -101,7 +102,7 @@ final class ComparedRedis implements AutoCloseable {
     }
 
     /** The replies of PEXPIRETIME, or what PTTL shows of them if the server is older than Redis 7. */
-    private static List<Long> expiryTimes(RedisSource primary, List<ByteString> names, long horizonMillis) {
+    private static List<Long> expiryTimes(RedisSource primary, List<ByteString> names, long untilHorizon) {
         try {
             return primary.numbers("PEXPIRETIME", names);
         } catch (JedisDataException e) {
@@ -109,7 +110,6 @@ final class ComparedRedis implements AutoCloseable {
                 throw e;
             }
         }
-        long untilHorizon = horizonMillis - System.currentTimeMillis();
         return primary.numbers("PTTL", names).stream()
                 .map(millis -> millis < 0 ? millis : millis <= untilHorizon ? 0 : KeySummary.Value.SOME_TIME)
                 .toList();

@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.function.LongSupplier;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
@@ -75,30 +76,35 @@ public final class Comparison {
 
     private final ComparedTable table;
     private final ComparedRedis redis;
+    private final LongSupplier clock;
     private final Listener listener;
     private final Map<ByteString, Suspect> suspects = new LinkedHashMap<>();
     private long keys;
     private long different;
     private long changing;
 
-    private Comparison(ComparedTable table, ComparedRedis redis, Listener listener) {
+    private Comparison(ComparedTable table, ComparedRedis redis, LongSupplier clock, Listener listener) {
+        this.clock = clock;
         this.table = table;
         this.redis = redis;
         this.listener = listener;
     }
 
     /**
+     * @param clock the cluster's time
      * @param address a server, or any node of a Redis Cluster
      * @throws IOException if Redis fails
      * @throws AittaException if the cluster fails
      * @throws TransferFailure if the user of Redis may not read
      */
-    public static Result run(AittaTable table, RedisAddress address, int database, Listener listener)
+    public static Result run(
+            AittaTable table, LongSupplier clock, RedisAddress address, int database, Listener listener)
             throws IOException {
         try (var redis = new ComparedRedis()) {
             redis.connect(address);
             redis.select(database);
-            return new Comparison(new ComparedTable(table.withConsistency(Consistency.STRONG)), redis, listener).run();
+            return new Comparison(new ComparedTable(table.withConsistency(Consistency.STRONG)), redis, clock, listener)
+                    .run();
         } catch (JedisException e) {
             throw failure(address, e);
         }
@@ -145,9 +151,9 @@ public final class Comparison {
     /** Reads both sides of these keys, and updates the suspects. */
     private void look(List<ByteString> all) throws IOException {
         for (var some : Lists.partition(all, KEYS_PER_LOOK)) {
-            long horizonMillis = System.currentTimeMillis() + KeySummary.TOLERANCE_MILLIS;
+            long horizonMillis = clock.getAsLong() + KeySummary.TOLERANCE_MILLIS;
             var inTable = table.read(some, horizonMillis);
-            var inRedis = redis.read(some, horizonMillis);
+            var inRedis = redis.read(some, horizonMillis, clock);
             for (int i = 0; i < some.size(); i++) {
                 saw(some.get(i), inTable.get(i), inRedis.get(i));
             }

@@ -2,6 +2,7 @@ package io.aitta.tools.transfer.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.redis.codec.RedisEdit;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.TableFollower;
 import io.aitta.tools.transfer.TurnProbe;
 import io.aitta.tools.transfer.redis.RedisExporter.Check;
@@ -184,6 +185,7 @@ final class ExportSession implements Closeable {
         int database = copy.address.database().orElse(0);
         return Comparison.run(
                 table.client().table(table.name()).withDeadline(table.deadline()),
+                new ClusterClock(table.client()),
                 copy.address,
                 database,
                 new Comparing(check));

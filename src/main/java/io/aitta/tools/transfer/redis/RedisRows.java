@@ -1,7 +1,8 @@
 package io.aitta.tools.transfer.redis;
 
 import com.google.common.base.Throwables;
-import com.google.common.collect.Sets;
+import com.google.common.collect.Lists;
+import com.google.common.io.Closer;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
@@ -12,41 +13,102 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * The keys of a live Redis, one page of SCAN at a time. A resumed import repeats the pages that were interrupted. This
+ * The keys of a live Redis, or of all primaries of a Redis Cluster, one page of SCAN at a time. A resumed import repeats the pages that were interrupted. This
  * duplicates no elements, because the first row of a key replaces the key. Methods throw {@link IOException} if Redis
  * fails. Not thread-safe.
  */
 public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseable {
     public record Key(int database, ByteString name) {}
 
+    /** Separates SCAN's cursor from the index of its server, if that is not the first. */
+    private static final String OF_SERVER = "@";
+
     private final RedisAddress address;
     private final Path directory;
-    private final RedisSource redis;
+    private final Closer connections = Closer.create();
+
+    /** The server, or the primaries in the order of {@link #slots}. */
+    private final List<RedisSource> servers = new ArrayList<>();
+
+    /** The slots of each shard; empty unless a whole Redis Cluster is read. */
+    private final List<BitSet> slots = new ArrayList<>();
+
     private long totalKeys;
 
-    /** @param directory holds one large key at a time */
-    public RedisRows(RedisAddress address, Path directory) throws IOException {
+    /**
+     * @param directory holds one large key at a time
+     * @param isPartial whether to read only the server of the address, even if it has only a part of the keys
+     * @throws TransferFailure if the keys would be incomplete
+     */
+    public RedisRows(RedisAddress address, Path directory, boolean isPartial) throws IOException {
         this.address = address;
         this.directory = directory;
         try {
-            redis = new RedisSource(address);
-        } catch (JedisException e) {
-            throw failure(e);
+            connect(isPartial);
+        } catch (IOException | RuntimeException e) {
+            connections.close();
+            if (e instanceof JedisException ofRedis) {
+                throw failure(ofRedis);
+            }
+            throw e;
+        }
+    }
+
+    private void connect(boolean isPartial) throws IOException {
+        var named = open(address);
+        if (!isPartial && named.info("cluster", "cluster_enabled").equals(Optional.of("1"))) {
+            for (var shard : shards()) {
+                servers.add(open(shard.address()));
+                slots.add(shard.slots());
+            }
+            return;
+        }
+        if (!isPartial
+                && !named.info("replication", "master_link_status").orElse("up").equals("up")) {
+            throw new TransferFailure(address + " is a replica that is not connected to its primary, so its keys may be"
+                    + " outdated or incomplete. Import from the primary, or add --partial if that is lost");
+        }
+        servers.add(named);
+    }
+
+    private RedisSource open(RedisAddress server) throws IOException {
+        var source = new RedisSource(server);
+        connections.register(source::close);
+        return source;
+    }
+
+    private List<Shards.Shard> shards() {
+        try {
+            var shards = Shards.of(address);
+            return shards.stream()
+                    .sorted(Comparator.comparing(shard -> shard.slots().nextSetBit(0)))
+                    .toList();
+        } catch (IOException e) {
+            throw new TransferFailure(address + " is a node of a Redis Cluster, whose primaries cannot all be read: "
+                    + e.getMessage()
+                    + ". The user needs '+cluster|nodes', and the addresses that CLUSTER NODES lists must"
+                    + " be reachable. Otherwise import each primary with --partial");
         }
     }
 
     /** @param into names the table; an import can only be resumed into the same one */
     public Checkpoint checkpoint(Path file, String into, boolean resume) throws IOException {
         try {
-            String what = address + " " + redis.runId() + " into " + into;
-            String mismatch =
-                    "'" + file + "' is from another import, or Redis has restarted; start again without --resume";
+            String what =
+                    address + " " + servers.stream().map(RedisSource::runId).collect(Collectors.joining(","))
+                            + (slots.isEmpty() ? "" : " with the slots " + slots.hashCode()) + " into " + into;
+            String mismatch = "'" + file
+                    + "' is from another import, or Redis has restarted or moved slots; start again without --resume";
             var start = Checkpoint.begin(file, what);
             var checkpoint =
                     resume ? Checkpoint.resume(file, what, other -> mismatch).orElse(start) : start;
@@ -57,22 +119,18 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
         }
     }
 
-    /** Says what the import leaves out, and why the server may have only a part of the application's keys. */
+    /** Says what the import leaves out. */
     public List<String> caveats() throws IOException {
         try {
             var caveats = new ArrayList<String>();
-            if (redis.info("cluster", "cluster_enabled").equals(Optional.of("1"))) {
-                caveats.add(address + " is a node of a Redis Cluster, and only its own keys are copied; import"
-                        + " each primary, or use --follow, which takes them all");
-            }
-            if (!redis.info("replication", "master_link_status").orElse("up").equals("up")) {
-                caveats.add(address + " is a replica that is not connected to its primary, so its keys may be"
-                        + " outdated or incomplete; import from the primary, unless that is lost");
-            }
-            if (!redis.info("memory", "number_of_functions").orElse("0").equals("0")) {
+            if (servers.stream().anyMatch(redis -> !redis.info("memory", "number_of_functions")
+                    .orElse("0")
+                    .equals("0"))) {
                 caveats.add(address + " has functions, which are not copied; turn them into scripts");
             }
-            var others = Sets.filter(redis.allDatabases().keySet(), database -> !address.includes(database));
+            var others = new TreeSet<Integer>();
+            servers.forEach(redis -> others.addAll(redis.allDatabases().keySet()));
+            others.removeIf(address::includes);
             if (!others.isEmpty()) {
                 caveats.add("the databases " + others + " have keys too, which are not copied; a URL without a"
                         + " database takes them all");
@@ -88,9 +146,11 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
         try {
             return address.database().isPresent()
                     ? 0
-                    : redis.info("memory", "used_memory_dataset")
-                            .map(Longs::tryParse)
-                            .orElse(0L);
+                    : servers.stream()
+                            .mapToLong(redis -> redis.info("memory", "used_memory_dataset")
+                                    .map(Longs::tryParse)
+                                    .orElse(0L))
+                            .sum();
         } catch (JedisException e) {
             throw failure(e);
         }
@@ -104,18 +164,33 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
     @Override
     public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
         try {
-            var databases = redis.databases();
-            totalKeys = databases.values().stream().mapToLong(Long::longValue).sum();
-            for (int database : databases.tailMap(from.database()).keySet()) {
+            var databases = new TreeSet<Integer>();
+            totalKeys = 0;
+            for (var redis : servers) {
+                var sizes = redis.databases();
+                databases.addAll(sizes.keySet());
+                totalKeys += sizes.values().stream().mapToLong(Long::longValue).sum();
+            }
+            String[] position = new String(from.cursor(), StandardCharsets.UTF_8).split(OF_SERVER);
+            for (int database : databases.tailSet(from.database())) {
                 boolean isBegun = database == from.database() && from.cursor().length > 0;
-                read(database, isBegun ? new String(from.cursor(), StandardCharsets.UTF_8) : RedisSource.START, pump);
+                int first = isBegun && position.length > 1 ? Integer.parseInt(position[1]) : 0;
+                for (int server = first; server < servers.size(); server++) {
+                    read(database, server, isBegun && server == first ? position[0] : RedisSource.START, pump);
+                }
             }
         } catch (JedisException e) {
             throw failure(e);
         }
+        // The scans miss a key that moves to a shard which they have passed.
+        if (!slots.isEmpty() && !slots.equals(Lists.transform(shards(), Shards.Shard::slots))) {
+            throw new TransferFailure("slots of the Redis Cluster have moved during the import, so keys may be missing;"
+                    + " repeat the command without --resume, or use --follow");
+        }
     }
 
-    private void read(int database, String from, Pump<Key> pump) throws IOException {
+    private void read(int database, int server, String from, Pump<Key> pump) throws IOException {
+        var redis = servers.get(server);
         redis.select(database);
         var reads = new AtomicReads(redis, directory, pump::canStopped);
         String cursor = from;
@@ -131,7 +206,10 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
                 }
             }
             cursor = page.cursor();
-            pump.reached(cursor.equals(RedisSource.START) ? database + 1 : database, ByteString.copyFromUtf8(cursor));
+            int next = cursor.equals(RedisSource.START) ? server + 1 : server;
+            pump.reached(
+                    next == servers.size() ? database + 1 : database,
+                    ByteString.copyFromUtf8(next % servers.size() == 0 ? cursor : cursor + OF_SERVER + next));
         } while (!cursor.equals(RedisSource.START));
     }
 
@@ -142,7 +220,7 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
     @Override
     public void close() throws IOException {
         try {
-            redis.close();
+            connections.close();
         } catch (JedisException e) {
             throw failure(e);
         }

@@ -1,5 +1,6 @@
 package io.aitta.tools.transfer.redis;
 
+import com.google.common.base.Suppliers;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
@@ -22,6 +23,8 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -127,6 +130,7 @@ final class RedisSource implements AutoCloseable {
 
     private final RedisAddress address;
     private final IdleTimer idleTimer = new IdleTimer(System::nanoTime);
+    private final Supplier<LongSupplier> clock = Suppliers.memoize(this::readClock);
     private final String runId;
     private Connection connection;
     private int selected;
@@ -399,8 +403,8 @@ final class RedisSource implements AutoCloseable {
                     "consumer",
                     name,
                     consumer.field("name", "").bytes(),
-                    ago(idle),
-                    ago(consumer.field("inactive", idle.value))));
+                    before(clock.get().getAsLong(), idle),
+                    before(clock.get().getAsLong(), consumer.field("inactive", idle.value))));
         }
         forEachById(
                 from -> call("XPENDING", key, name, from, "+", PAGE_ELEMENTS),
@@ -418,12 +422,24 @@ final class RedisSource implements AutoCloseable {
                                         name,
                                         entry.get(0).bytes(),
                                         entry.get(1).bytes(),
-                                        ago(entry.get(2)),
+                                        before(clock.get().getAsLong(), entry.get(2)),
                                         entry.get(3).number())));
     }
 
-    private static long ago(Reply millis) {
-        return millis.number() < 0 ? -1 : System.currentTimeMillis() - millis.number();
+    private static long before(long nowMillis, Reply idleMillis) {
+        return idleMillis.number() < 0 ? -1 : nowMillis - idleMillis.number();
+    }
+
+    /** The server's time, which its idle times are based on. The documented user may not call TIME, but INFO has it since Redis 6.2. */
+    private LongSupplier readClock() {
+        long millis = info("server", "server_time_usec")
+                .map(micros -> Long.parseLong(micros) / 1_000)
+                .orElseGet(() -> {
+                    var time = call("TIME").list();
+                    return time.get(0).number() * 1_000 + time.get(1).number() / 1_000;
+                });
+        long nanos = System.nanoTime();
+        return () -> millis + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
     }
 
     /**

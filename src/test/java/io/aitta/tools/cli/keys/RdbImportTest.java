@@ -33,6 +33,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -179,13 +181,22 @@ class RdbImportTest extends SingleNodeFixture {
     }
 
     @Test
-    void theImportWarnsIfTheFileOfAShardIsMissing() throws IOException {
+    void theImportFailsIfTheFileOfAShardIsMissing() throws IOException {
         var shards = new StringBuilder[] {new StringBuilder(), new StringBuilder()};
         for (int i = 0; i < 2_000; i++) {
             shards[KeyHash.slotOf(("k" + i).getBytes(ISO_8859_1)) * 2 / KeyHash.SLOTS].append(string("k" + i, ""));
         }
         Path first = file(rdb(shards[0].toString()));
-        assertThat(shell.runLine("import " + first).err()).contains("to 16383", "the file of every shard");
+        var missing = shell.runLine("import " + first);
+        assertThat(missing.err()).contains("to 16383", "No key was imported", "the file of every shard");
+        assertThat(missing.status()).isEqualTo(2);
+        assertThat(shell.runLine("import --partial " + first).status()).isZero();
+        String few = IntStream.range(0, 100)
+                .filter(i -> KeyHash.slotOf(("k" + i).getBytes(ISO_8859_1)) < KeyHash.SLOTS / 2)
+                .mapToObj(i -> string("k" + i, ""))
+                .collect(Collectors.joining());
+        assertThat(shell.runLine("import " + file(rdb("\364\1\1\0" + few))).status())
+                .isEqualTo(2);
         assertThat(shell.runLine("import " + first + " " + file(rdb(shards[1].toString())))
                         .err())
                 .isEmpty();

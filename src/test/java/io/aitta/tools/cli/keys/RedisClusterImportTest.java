@@ -11,6 +11,8 @@ import io.aitta.redis.port.RespClient;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.transfer.load.LoadTarget;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -104,6 +106,37 @@ class RedisClusterImportTest extends SingleNodeFixture {
             assertThat(expected).hasSizeGreaterThan(200);
             assertThat(ExactContent.of(table)).containsExactlyInAnyOrderEntriesOf(expected);
             assertThat(ExactContent.of(valkey.client())).containsExactlyInAnyOrderEntriesOf(expected);
+        }
+    }
+
+    @Test
+    void aCopyTakesAllShardsOrFails() throws IOException {
+        startCluster("0 8000", "8001 16383");
+        var first = nodes.get(0).client();
+        var second = nodes.get(1).client();
+        first.call("SET", "b", "1");
+        second.call("RPUSH", "a", "x");
+        second.call("SET", "{a}" + "k".repeat(100_000), "too long for a table");
+
+        var stopped = shell.runLine(importing("--as-writes --on-error stop"));
+        assertThat(stopped.status()).as(stopped.err()).isEqualTo(2);
+        second.call("DEL", "{a}" + "k".repeat(100_000));
+        shell.runLine(importing("--as-writes --resume")).prints("imported 2 keys\n");
+        assertThat(ExactContent.of(table)).containsExactlyInAnyOrderEntriesOf(contentOfCluster());
+
+        succeed(first, "CLUSTER SETSLOT 3300 MIGRATING " + idOf(second));
+        shell.runLine(importing("")).fails(3, "repeat the command when no slots move\n");
+        shell.runLine(importing("--partial")).prints("imported 1 keys\n");
+    }
+
+    @Test
+    void aReplicaWithoutItsPrimaryIsCopiedOnlyOnRequest() throws IOException {
+        nodes.add(kind.start(directory));
+        try (var silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            nodes.get(0).client().call("SET", "outdated", "1");
+            succeed(nodes.get(0).client(), "REPLICAOF 127.0.0.1 " + silent.getLocalPort());
+            shell.runLine(importing("")).fails(3, "add --partial if that is lost\n");
+            shell.runLine(importing("--partial")).prints("imported 1 keys\n");
         }
     }
 

@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.transfer.Checkpoint;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.KeySnapshots;
 import io.aitta.tools.transfer.Pump;
 import io.aitta.tools.transfer.Row;
@@ -28,6 +29,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -85,7 +88,7 @@ class TransferCommandsTest extends SingleNodeFixture {
         assertThat(imported.out()).isEqualTo("imported 28 rows\n");
         assertThat(shell.run("-t", "copy", "export", "-", "--format", "jsonl").out())
                 .isEqualTo(shell.run("export", "-", "--format", "jsonl").out())
-                .contains("{\"key\":\"bytes\",\"value\":\"//4A\",\"encoding\":\"base64\"}\n")
+                .contains("{\"key\":\"bytes\",\"value\":\"//4A\",\"encoding\":\"base64\",\"export_row\":")
                 .hasLineCount(28);
         try (Stream<Path> files = Files.list(dir)) {
             assertThat(files).hasSize(1);
@@ -97,8 +100,8 @@ class TransferCommandsTest extends SingleNodeFixture {
         assertThat(shell.run("export", "-", "--format", "csv", "--prefix", "quoted")
                         .out())
                 .isEqualTo(
-                        "key,key_encoding,value,encoding,remaining_millis,type,offset\n"
-                                + "\"quoted,\"\"key\"\"\",\"utf-8\",\"two\nlines, \"\"here\"\"\r\n\",\"utf-8\",\"\",\"string\",\"0\"\n");
+                        "key,key_encoding,value,encoding,remaining_millis,type,offset,expires_at_millis,export_row,export_end\n"
+                                + "\"quoted,\"\"key\"\"\",\"utf-8\",\"two\nlines, \"\"here\"\"\r\n\",\"utf-8\",\"\",\"string\",\"0\",\"\",\"1\",\"true\"\n");
     }
 
     @Test
@@ -120,6 +123,56 @@ class TransferCommandsTest extends SingleNodeFixture {
                         .timeToLive()
                         .orElseThrow())
                 .isBetween(Duration.ofSeconds(30), Duration.ofSeconds(60));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"keys.jsonl,--on-error=stop", "keys.csv,--as-writes"})
+    void aKeyExpiresAtTheSameTimeHoweverLateItsExportIsImported(String name, String option) throws Exception {
+        var table = aitta.client().table("default");
+        table.execute("SET", "t:string", "v", "EX", "7200").await();
+        table.execute("SET", "t:link", "v", "EX", "1800").await();
+        table.execute("SADD", "t:set", "x".repeat(300_000), "y".repeat(300_000)).await();
+        table.execute("EXPIRE", "t:set", "7200").await();
+        assertThat(shell.run("export", file(name), "--prefix", "t:").status()).isZero();
+        // Makes the export an hour old.
+        Files.writeString(
+                dir.resolve(name),
+                Pattern.compile("\\d{13}")
+                        .matcher(Files.readString(dir.resolve(name)))
+                        .replaceAll(time -> "" + (Long.parseLong(time.group()) - 3_600_000)));
+        createTable("copy", 1);
+
+        assertThat(shell.run("-t", "copy", "import", file(name), option).status())
+                .isZero();
+
+        var copy = aitta.client().table("copy");
+        assertThat(copy.get("t:link").await()).isEmpty();
+        for (String key : List.of("t:string", "t:set")) {
+            assertThat(copy.execute("TTL", key).await().getInteger()).as(key).isBetween(3_500L, 3_630L);
+        }
+    }
+
+    @Test
+    void someRowsOfAnExportAreImportedOnlyOnRequest() {
+        createTable("copy", 1);
+        String some =
+                shell.runLine("export - --format jsonl").out().lines().limit(5).collect(Collectors.joining("\n"));
+
+        var cut = shell.withInput(some).runLine("-t copy import - --format jsonl");
+
+        assertThat(cut.err()).contains("it is truncated", "add --partial");
+        assertThat(cut.status()).isEqualTo(2);
+        assertThat(TableRows.hasKeys(aitta.client().table("copy"))).isFalse();
+        shell.withInput(some)
+                .runLine("-t copy import - --format jsonl --partial")
+                .prints("imported 5 rows\n");
+    }
+
+    @Test
+    void anExportNamesTheDatabasesThatItLeavesOut() {
+        createTable("3", 1);
+        assertThat(shell.runLine("export - --format jsonl").err()).contains("only database 0", "--table: 3");
+        assertThat(shell.runLine("-t default export - --format jsonl").err()).isEmpty();
     }
 
     @Test
@@ -237,7 +290,8 @@ class TransferCommandsTest extends SingleNodeFixture {
                     changeOnce.get();
                     return reply;
                 },
-                snapshots);
+                snapshots,
+                new ClusterClock(aitta.client()));
         var rows = new ArrayList<Row>();
         Pump.Sink<Object> sink = (origin, row) -> CompletableFuture.completedStage(rows.add(row));
 
@@ -268,9 +322,14 @@ class TransferCommandsTest extends SingleNodeFixture {
     @Test
     void aFailedExportIsResumed() throws Exception {
         String file = file("late.jsonl");
-        proxy.rejectNext(Status.Code.INVALID_ARGUMENT, "BAD_CURSOR", "no such cursor");
-        // Otherwise the rejected request would be the one for the indexes, before the export has begun.
-        var failed = proxied.run("export", file, "--skip-indexes");
+        proxy.edit(ScanRequest.class, request -> {
+            if (!request.getKeysOnly()) {
+                throw GrpcProxy.error(
+                        Status.Code.INVALID_ARGUMENT, "BAD_CURSOR", "no such cursor", Duration.ZERO, Map.of());
+            }
+            return request;
+        });
+        var failed = proxied.run("export", file);
         assertThat(failed.err()).isEqualTo("aitta export: no such cursor (BAD_CURSOR); --resume continues from here\n");
         var early = shell.run("import", file);
         assertThat(early.err()).contains("says that the export of this file is incomplete");
@@ -292,6 +351,8 @@ class TransferCommandsTest extends SingleNodeFixture {
                         .err())
                 .contains("typo");
         assertThat(old).hasContent("precious");
+        assertThat(shell.run("-t", "typo", "export", file("new.jsonl")).status())
+                .isNotZero();
         Path directory = Files.createDirectory(dir.resolve("directory.jsonl"));
         assertThat(shell.run("export", directory.toString(), "--overwrite").err())
                 .contains("cannot be written");

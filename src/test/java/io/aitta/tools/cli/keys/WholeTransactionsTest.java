@@ -179,7 +179,7 @@ class WholeTransactionsTest extends LiveImportFixture {
     /** Leaves the files of an export at a cut that was stopped after its first partition, and returns the copy. */
     private Path interruptedExport(Path file) throws IOException {
         var topology = aitta.client().admin().getTopology(GetTopologyRequest.getDefaultInstance());
-        String description = RowFormat.JSONL.word() + " of " + TransferMixin.identityOf("default", topology);
+        String description = RowFormat.JSONL.word() + " rows of " + TransferMixin.identityOf("default", topology);
         Path copy = file.resolveSibling(file.getFileName() + ".aitta-copy");
         try (var out = ExportFile.begin(file, RowFormat.JSONL, description)) {
             var pump = new Pump<>(out, out.checkpoint(), failure -> false, totals -> {

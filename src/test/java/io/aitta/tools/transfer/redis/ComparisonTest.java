@@ -8,6 +8,7 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.redis.port.RealRedis;
 import io.aitta.redis.port.RespClient;
 import io.aitta.tools.cli.keys.ExactContent;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.redis.Comparison.Result;
 import io.aitta.tools.transfer.redis.RedisExporter.Check;
 import io.aitta.tools.transfer.redis.RedisExporter.Mode;
@@ -139,22 +140,27 @@ class ComparisonTest extends SingleNodeFixture {
 
     /** @param beforeLook gets the number of each further look, from 1 */
     private Result compare(RedisAddress address, IntConsumer beforeLook) throws IOException {
-        return Comparison.run(aitta.client().table("default"), address, 0, new Comparison.Listener() {
-            private int looks;
+        return Comparison.run(
+                aitta.client().table("default"),
+                new ClusterClock(aitta.client()),
+                address,
+                0,
+                new Comparison.Listener() {
+                    private int looks;
 
-            @Override
-            public void compared(long keys) {}
+                    @Override
+                    public void compared(long keys) {}
 
-            @Override
-            public void awaitFollower() {
-                beforeLook.accept(++looks);
-            }
+                    @Override
+                    public void awaitFollower() {
+                        beforeLook.accept(++looks);
+                    }
 
-            @Override
-            public void differ(Map<ByteString, String> found) {
-                found.forEach((key, how) -> differences.put(key.toStringUtf8(), how));
-            }
-        });
+                    @Override
+                    public void differ(Map<ByteString, String> found) {
+                        found.forEach((key, how) -> differences.put(key.toStringUtf8(), how));
+                    }
+                });
     }
 
     /** Runs an export without pauses. A {@link Mode#FOLLOW} is stopped after its first round, or its comparison. */

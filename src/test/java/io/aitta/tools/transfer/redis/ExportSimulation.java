@@ -9,6 +9,7 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.port.RealRedis;
 import io.aitta.redis.port.RespClient;
 import io.aitta.tools.cli.keys.ExactContent;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.redis.RedisExporter.Check;
 import io.aitta.tools.transfer.redis.RedisExporter.Mode;
 import java.io.IOException;
@@ -255,7 +256,8 @@ final class ExportSimulation implements RedisExporter.Listener {
             public void differ(Map<ByteString, String> differences) {}
         };
         var direct = address(stage.server.address().getPort());
-        return Comparison.run(stage.aitta.table(TABLE), direct, 0, listener).isEqual();
+        return Comparison.run(stage.aitta.table(TABLE), new ClusterClock(stage.aitta), direct, 0, listener)
+                .isEqual();
     }
 
     private RedisExporter exporter(int port, Runnable onSleep) {

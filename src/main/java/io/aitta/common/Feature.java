@@ -40,6 +40,9 @@ public enum Feature {
     /** An export to CSV has the columns for expiry times and row numbers, which the import of release 0.6.0 rejects. */
     NUMBERED_CSV(7),
 
+    /** A maintenance records its durations, which an orchestrator of release 0.6.0 would not update. */
+    MAINTENANCE_DURATIONS(7),
+
     /** Users with the role monitor, which release 0.6.0 does not know. */
     MONITOR_ROLE(7),
 

@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>release an outcome only when its entry is committed, even if the entry changes nothing.
  * </ul>
  *
- * <p>The time is that of a {@link LogClock}, which continues from the newest timestamp in the log.
+ * <p>The time is that of a {@link LogClock}, which continues from the newest timestamp in the log. It steps back to
+ * correct a wrong time only when every key and field that has expired is removed, so nothing that has expired returns.
  *
  * <p>Every write increases the revision by one, and a key's version is the revision of its last write. A transaction,
  * the removal of a range and the removal of expired keys each count as one write. A delete counts even if the key is
@@ -215,8 +216,11 @@ public final class Evaluator {
      * Redis's TIME.
      */
     public Result evaluateAtMicros(List<Request> requests, long nowMicros, long maxBytes, int maxOperations) {
-        clock.advanceToMicros(nowMicros);
-        return evaluate(requests, LogClock.millisOf(nowMicros), maxBytes, maxOperations);
+        long nowMillis = LogClock.millisOf(nowMicros);
+        if (!clock.stepsBackTo(nowMillis)) {
+            clock.advanceToMicros(nowMicros);
+        }
+        return evaluate(requests, nowMillis, maxBytes, maxOperations);
     }
 
     /**
@@ -250,9 +254,29 @@ public final class Evaluator {
     }
 
     private void advanceTime(long nowMillis) {
-        clock.advanceToMillis(nowMillis);
+        if (clock.stepsBackTo(nowMillis) && storesExpiredKeys()) {
+            clock.waitAt(nowMillis);
+        } else {
+            clock.advanceToMillis(nowMillis);
+        }
         waiterService.advanceTo(nowMillis);
         locks.advanceTo(nowMillis);
+    }
+
+    /** False during a live import, which removes no key by its own time: see {@link LiveImportState}. */
+    private boolean storesExpiredKeys() {
+        return tail.following().isEmpty()
+                && !new DueEntries(pending.over(store), tail.slots(), clock.millis())
+                        .take(1)
+                        .isEmpty();
+    }
+
+    /**
+     * Says how much later than the given time it may be in the following entries. That much is added to each time to live, so
+     * that the key does not expire early if the later time proves right.
+     */
+    public void doubtTime(long millis) {
+        clock.doubt(millis);
     }
 
     private EntryBuilder beginEntry(EntryBuilder.Capacity capacity) {

@@ -4,9 +4,9 @@ package io.aitta.kv;
  * The time of a partition's operations, in Unix microseconds. Expiry, the ids of stream entries and Redis's TIME all use
  * it, and each log entry records its milliseconds.
  *
- * <p>It follows the primary's wall clock, but does not go back when that clock, or the next primary's, is slightly behind.
- * So an expired key does not reappear. Only a time more than {@link Evaluator#MAX_AHEAD_MILLIS} ahead of the wall clock
- * is abandoned, because it came from a wrong clock.
+ * <p>It follows the primary's clock, but does not go back when that clock, or the next primary's, is slightly behind.
+ * So an expired key does not reappear. Only a time more than {@link Evaluator#MAX_AHEAD_MILLIS} ahead of the primary's clock
+ * is abandoned, because it was wrong.
  *
  * <p>No two operations {@link #read} the same time, although the wall clock is consulted only once for each entry. An
  * operation takes longer than a microsecond, so this does not make the time run ahead. Not thread-safe.
@@ -25,6 +25,11 @@ public final class LogClock {
      */
     private long firstUnreadFraction = MICROS_PER_MILLI;
 
+    /** The primary's clock at the last advance, and how much later than that it may have been. */
+    private long primaryMillis;
+
+    private long doubtMillis;
+
     /** @param loggedMillis the time in the newest log entry. An earlier primary may have used any of its microseconds */
     public LogClock(long loggedMillis) {
         millis = loggedMillis;
@@ -42,10 +47,33 @@ public final class LogClock {
         millis = earlier.millis;
         fraction = earlier.fraction;
         firstUnreadFraction = earlier.firstUnreadFraction;
+        primaryMillis = earlier.primaryMillis;
+        doubtMillis = earlier.doubtMillis;
+    }
+
+    /** See {@link Evaluator#doubtTime}. */
+    public void doubt(long laterMillis) {
+        doubtMillis = laterMillis;
+    }
+
+    /** The latest time that it may be, in Unix milliseconds. A time to live counts from here. */
+    long latestMillis() {
+        return doubtMillis == 0 ? millis : Math.max(millis, primaryMillis + doubtMillis);
+    }
+
+    /** Whether an advance to this time would set the clock back. */
+    boolean stepsBackTo(long wallMillis) {
+        return millis - wallMillis > Evaluator.MAX_AHEAD_MILLIS;
+    }
+
+    /** Like {@link #advanceToMillis}, for a time to which the clock may not step back yet. */
+    void waitAt(long wallMillis) {
+        primaryMillis = wallMillis;
     }
 
     void advanceToMillis(long wallMillis) {
-        if (wallMillis > millis || millis - wallMillis > Evaluator.MAX_AHEAD_MILLIS) {
+        primaryMillis = wallMillis;
+        if (wallMillis > millis || stepsBackTo(wallMillis)) {
             begin(wallMillis);
         }
     }
@@ -57,9 +85,10 @@ public final class LogClock {
 
     /** Like {@link #advanceToMicros}, but for the time of another clock, which never sets this clock back. */
     public void raiseToMicros(long otherMicros) {
-        if (millisOf(otherMicros) >= millis) {
-            advanceToMicros(otherMicros);
+        if (millisOf(otherMicros) > millis) {
+            begin(millisOf(otherMicros));
         }
+        fraction = Math.max(fraction, otherMicros - millis * MICROS_PER_MILLI);
     }
 
     private void begin(long newMillis) {

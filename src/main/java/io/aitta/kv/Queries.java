@@ -78,13 +78,14 @@ public final class Queries {
             GetOperation get,
             CommandTable commands,
             Optional<StoredValue> stored,
-            long nowMillis,
+            ReadTime time,
             Consumer<RuntimeException> onBug) {
+        stored.ifPresent(time::check);
         Function<ByteString, Optional<StoredValue>> onlyKey = key -> {
             Invariant.check(key.equals(get.getKey()), "a read of one value reads another key");
             return stored;
         };
-        return serve(get, commands, new ReadView(onlyKey, nowMillis), null, onBug);
+        return serve(get, commands, new ReadView(onlyKey, time.millis()), null, onBug);
     }
 
     /**
@@ -101,7 +102,7 @@ public final class Queries {
             RowReader rows,
             SlotRange slots,
             long revision,
-            long nowMillis,
+            ReadTime time,
             TimeLimit timeLimit,
             WorkMemory memory,
             Consumer<RuntimeException> onBug) {
@@ -114,8 +115,8 @@ public final class Queries {
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
             metered.limitTo(maxWholeBytes(get));
             return get.hasAttempt()
-                    ? ReadAttempts.serve(get.getAttempt(), commands, metered, revision, nowMillis, onBug)
-                    : serve(get, commands, new ReadView(metered, revision, nowMillis), claim::add, onBug);
+                    ? ReadAttempts.serve(get.getAttempt(), commands, metered, revision, time, onBug)
+                    : serve(get, commands, new ReadView(metered, revision, time, false), claim::add, onBug);
         }
     }
 

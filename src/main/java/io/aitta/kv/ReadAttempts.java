@@ -59,11 +59,11 @@ public final class ReadAttempts {
             CommandTable commands,
             MeteredRows rows,
             long revision,
-            long nowMillis,
+            ReadTime time,
             Consumer<RuntimeException> onBug) {
         try {
-            return completed(run(
-                    attempt.getOperation(), commands, new ReadView(rows, revision, nowMillis, attempt.getIsStrong())));
+            return completed(
+                    run(attempt.getOperation(), commands, new ReadView(rows, revision, time, attempt.getIsStrong())));
         } catch (NeedsEvaluator needed) {
             return declined(needed.mayRecur());
         } catch (WrongPartition foreignKey) {

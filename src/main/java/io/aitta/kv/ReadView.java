@@ -23,19 +23,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReadView extends KeySpace {
     private final long revision;
-    private final long nowMillis;
+    private final ReadTime time;
     private final boolean declinesExpired;
 
     /** @param revision the rows include all writes up to this revision, and perhaps later ones */
     ReadView(MeteredRows rows, long revision, long nowMillis) {
-        this(rows, revision, nowMillis, false);
+        this(rows, revision, ReadTime.at(nowMillis), false);
     }
 
     /** @param declinesExpired whether to throw {@link NeedsEvaluator} at an expired key or field: see {@link ReadAttempts} */
-    ReadView(MeteredRows rows, long revision, long nowMillis, boolean declinesExpired) {
+    ReadView(MeteredRows rows, long revision, ReadTime time, boolean declinesExpired) {
         super(rows, 0);
         this.revision = revision;
-        this.nowMillis = nowMillis;
+        this.time = time;
         this.declinesExpired = declinesExpired;
     }
 
@@ -43,15 +43,16 @@ final class ReadView extends KeySpace {
     ReadView(Function<ByteString, Optional<StoredValue>> values, long nowMillis) {
         super(values);
         this.revision = 0;
-        this.nowMillis = nowMillis;
+        this.time = ReadTime.at(nowMillis);
         this.declinesExpired = false;
     }
 
     @Override
     protected void onValueRead(StoredValue value) {
-        if (declinesExpired && Expiry.hasPassed(Expiry.dueMillis(value), nowMillis)) {
+        if (declinesExpired && Expiry.hasPassed(Expiry.dueMillis(value), time.millis())) {
             throw new NeedsEvaluator(false);
         }
+        time.check(value);
     }
 
     @Override
@@ -66,7 +67,7 @@ final class ReadView extends KeySpace {
 
     @Override
     public long clockMillis() {
-        return nowMillis;
+        return time.millis();
     }
 
     @Override

@@ -98,7 +98,7 @@ public record Trials(
                 rows,
                 SlotRanges.of(applied),
                 ApplyStates.revisionOf(applied),
-                nowMillis,
+                ReadTime.at(nowMillis),
                 limit,
                 NO_MEMORY,
                 Queries::rethrow));

@@ -42,8 +42,8 @@ public final class WatermarkCheck {
 
         ApplyStateRecord applied();
 
-        /** The time by which a strong read would now decide whether a key has expired, in Unix milliseconds. */
-        long nowMillis();
+        /** The time by which a strong read would now decide whether a key has expired. */
+        ReadTime time();
 
         /**
          * Serves at least the first of these gets as a strong read, which throws if a key is locked or in another partition.
@@ -81,7 +81,7 @@ public final class WatermarkCheck {
     }
 
     private static Watermark watermarkOf(Source source) {
-        var watermark = Watermark.newBuilder().setTimeMillis(source.nowMillis());
+        var watermark = Watermark.newBuilder().setTimeMillis(source.time().millis());
         var applied = source.applied();
         if (LockedKeys.holdsAny(applied.getLocks())) {
             watermark.setLocks(applied.getLocks().toBuilder().clearKeys());
@@ -118,9 +118,11 @@ public final class WatermarkCheck {
                     .setMaxWholeBytes(Queries.maxWholeBytes(get))
                     .build());
         }
+        // Take this time first: the rows must have all entries up to its logged time.
+        var time = source.time();
         var rows = source.get(reads, 0);
 
-        long nowMillis = source.nowMillis();
+        long nowMillis = source.time().millis();
         for (int i = 0; i < rows.size(); i++) {
             var get = gets.get(i);
             var row = rows.get(i);
@@ -131,7 +133,7 @@ public final class WatermarkCheck {
                     get,
                     source.commands(),
                     row.hasValue() ? Optional.of(row.getValue()) : Optional.empty(),
-                    nowMillis,
+                    time,
                     source::onBug)));
         }
         return true;
@@ -147,10 +149,10 @@ public final class WatermarkCheck {
     }
 
     private boolean serveCommand(GetOperation get) {
-        var outcome = source.get(List.of(get), source.nowMillis()).get(0);
+        var outcome = source.get(List.of(get), source.time().millis()).get(0);
         for (var key : source.commands().keysOf(get.getRedis().getCommands(0))) {
             var header = source.get(List.of(rowOf(key, true)), 0).get(0);
-            if (!isUnchanged(key, header, source.nowMillis())) {
+            if (!isUnchanged(key, header, source.time().millis())) {
                 return false;
             }
         }

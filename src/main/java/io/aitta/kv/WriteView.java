@@ -307,6 +307,11 @@ final class WriteView extends KeySpace {
     }
 
     @Override
+    public long latestMillis() {
+        return clock.latestMillis();
+    }
+
+    @Override
     public void tick() {
         Invariant.check(!writes.hasWritten(), "the clock advances during a write");
         clock.tick();

@@ -5,7 +5,9 @@ import com.google.protobuf.TextFormat;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.Maintenance;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Set;
 
@@ -114,8 +116,8 @@ public sealed interface TopologyCommand {
      */
     record CancelLoad(long generation, String reason) implements TopologyCommand {}
 
-    /** Ends each maintenance whose time is over at {@code nowMillis}, in Unix milliseconds. */
-    record ExpireMaintenance(long nowMillis) implements TopologyCommand {}
+    /** Ends these maintenances, whose time is over, unless they have been renewed since. */
+    record ExpireMaintenance(Map<NodeId, Maintenance> over) implements TopologyCommand {}
 
     /** Reports that learners have become voters. Other replicas in the report are ignored. */
     record ReportPromoted(List<Preference> promoted) implements TopologyCommand {}

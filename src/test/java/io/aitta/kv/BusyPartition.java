@@ -162,7 +162,7 @@ public final class BusyPartition {
                             new Rows(),
                             SlotRange.ALL,
                             state.revision,
-                            1,
+                            ReadTime.at(1),
                             timeLimit,
                             NO_MEMORY,
                             Queries::rethrow)

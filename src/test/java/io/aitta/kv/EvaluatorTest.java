@@ -142,14 +142,18 @@ class EvaluatorTest {
     }
 
     @Test
-    void aBatchStampedByAWrongClockDoesNotAdvanceTheTimePermanently() {
+    void aWrongTimeStepsBackOnlyWhenTheKeysThatExpiredByItAreRemoved() {
         long day = 24 * 60 * 60 * 1000;
         state.apply(1_000_000, setFor("a", "1", 60_000));
         state.apply(1_000_000 + day, set("b", "1"));
+        assertThat(succeeded(state.apply(1_000_001, transaction(List.of(exists("a", false)), List.of(), List.of()))))
+                .isTrue();
+        assertThat(state.timestampMillis).isEqualTo(1_000_000 + day);
+        state.apply(1_000_002, Operations.removeExpired(10));
         state.apply(1_000_010, setFor("c", "1", 60_000));
         assertThat(state.timestampMillis).isEqualTo(1_000_010);
         assertThat(state.values().get(bytes("c")).getExpiresAtMillis()).isEqualTo(1_060_010);
-        assertThat(existed(state.apply(1_000_020, delete("a")))).containsExactly(true);
+        assertThat(existed(state.apply(1_000_020, delete("a")))).containsExactly(false);
         // The time never goes back while the clocks of primaries differ by no more than this limit.
         state.apply(1_000_020 - Evaluator.MAX_AHEAD_MILLIS, set("b", "2"));
         assertThat(state.timestampMillis).isEqualTo(1_000_020);

@@ -18,6 +18,11 @@ record MemorySource(MemoryState state, ApplyStateRecord applied, LockedKeys lock
     }
 
     @Override
+    public ReadTime time() {
+        return ReadTime.at(nowMillis);
+    }
+
+    @Override
     public List<GetOutcome> get(List<GetOperation> gets, long atMillis) {
         var unlimited = new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0);
         return gets.stream()
@@ -27,7 +32,7 @@ record MemorySource(MemoryState state, ApplyStateRecord applied, LockedKeys lock
                         locked.guard(state),
                         SlotRanges.of(applied),
                         applied.getRevision(),
-                        atMillis,
+                        ReadTime.at(atMillis),
                         unlimited,
                         state.workMemory,
                         this::onBug))

@@ -204,7 +204,7 @@ public final class MemoryState implements RowReader {
             var row = Optional.ofNullable(get(RowLayout.value(get.getKey())))
                     .map(bytes -> parse(StoredValue.parser(), bytes));
             if (!Queries.needsChunks(get, row)) {
-                return Queries.serve(get, DataCommands.TABLE, row, nowMillis, Throwable::printStackTrace);
+                return Queries.serve(get, DataCommands.TABLE, row, ReadTime.at(nowMillis), Throwable::printStackTrace);
             }
         }
         return Queries.serve(
@@ -213,7 +213,7 @@ public final class MemoryState implements RowReader {
                 this,
                 SlotRange.ALL,
                 applied.getRevision(),
-                nowMillis,
+                ReadTime.at(nowMillis),
                 new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos),
                 workMemory,
                 Throwable::printStackTrace);

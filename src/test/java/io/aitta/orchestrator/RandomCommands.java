@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.ResetSettingRequest;
@@ -38,6 +39,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -97,7 +99,11 @@ final class RandomCommands {
 
     private TopologyCommand maintenance() {
         if (random.nextInt(4) == 0) {
-            return new TopologyCommand.ExpireMaintenance(random.nextInt(4_000));
+            var over = new TreeMap<NodeId, Maintenance>();
+            topology.nodes().stream()
+                    .filter(node -> node.inMaintenance() && random.nextBoolean())
+                    .forEach(node -> over.put(node.id(), node.maintenance().orElseThrow()));
+            return new TopologyCommand.ExpireMaintenance(over);
         }
         Message command = random.nextBoolean()
                 ? AdminRequests.beginMaintenance(topology, List.of(node()), Duration.ofSeconds(1), random.nextBoolean())

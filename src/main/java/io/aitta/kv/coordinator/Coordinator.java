@@ -111,6 +111,11 @@ public final class Coordinator {
         return state instanceof Idle;
     }
 
+    /** See {@link Evaluator#doubtTime}. */
+    public void doubtTime(long millis) {
+        clock.doubt(millis);
+    }
+
     /**
      * Gives the current turn its requests.
      *

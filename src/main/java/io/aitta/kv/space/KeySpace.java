@@ -245,12 +245,17 @@ public abstract class KeySpace {
     /** {@link #clockMillis} in microseconds, for a client to see. Only on the primary. */
     public abstract long readTime();
 
+    /** The time from which a time to live counts: later than {@link #clockMillis} while the cluster's time is in doubt. */
+    public long latestMillis() {
+        return clockMillis();
+    }
+
     /** The expiry time of a value written now. A time to live of 0 yields 0, which means no expiry. */
     public long expiresAt(long timeToLiveMillis) {
         if (timeToLiveMillis == 0) {
             return 0;
         }
-        long timestampMillis = clockMillis();
+        long timestampMillis = latestMillis();
         // The time to live is an unsigned number, so a negative one is very long.
         long expires = timestampMillis + timeToLiveMillis;
         return timeToLiveMillis < 0 || expires < timestampMillis ? Long.MAX_VALUE : expires;

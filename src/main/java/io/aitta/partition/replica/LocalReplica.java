@@ -391,6 +391,17 @@ public final class LocalReplica implements SnapshotSource {
         return clock.millis();
     }
 
+    /** What {@link #nowMillis} was at an earlier {@link #nowNanos}, or slightly more. */
+    long millisAt(long thenNanos) {
+        long elapsedMicros = (clock.nanos() - thenNanos) / 1_000;
+        return Math.floorDiv(clock.micros() - elapsedMicros, 1_000);
+    }
+
+    /** See {@link NodeClock#doubtMillis}. */
+    long doubtMillis() {
+        return clock.doubtMillis();
+    }
+
     /** {@link #nowMillis} in microseconds. */
     long nowMicros() {
         return clock.micros();

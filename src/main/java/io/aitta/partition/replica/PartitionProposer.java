@@ -145,7 +145,8 @@ class PartitionProposer implements Proposer {
             var prefetching = coldWrites.stillPrefetching(write);
             requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), prefetching));
         }
-        var result = current.evaluateAtMicros(requests, local.nowMicros(), context.limits.batchBytes(), mostOperations);
+        current.doubtTime(local.doubtMillis());
+        var result = current.evaluateAtMicros(requests, nowMicros(), context.limits.batchBytes(), mostOperations);
         var operations = new ArrayList<byte[]>();
         for (int position = 0; position < result.responses().size(); position++) {
             var write = batches.get(position);
@@ -168,6 +169,10 @@ class PartitionProposer implements Proposer {
         local.traffic().evaluated(operations, beginNanos, evaluatedNanos);
         local.cost().evaluated(operations, evaluatedNanos - beginNanos);
         return proposal;
+    }
+
+    long nowMicros() {
+        return local.nowMicros();
     }
 
     private void noteLockWait(Replica.Write write) {

@@ -78,9 +78,13 @@ final class ProposerContext {
 
     /** Sends the replica a harmless write, the removal of at most one expired key, so that an entry is evaluated. */
     void proposeEmptyEntry() {
-        long now = local.nowNanos();
+        local.actor().tell(emptyWrite(local.nowNanos()));
+    }
+
+    /** A write that causes a log entry, and changes nothing that a client could see. */
+    static Replica.Write emptyWrite(long now) {
         var removal = List.of(Operations.removeExpired(1));
-        local.actor().tell(new Replica.Write(0, null, false, now, now + EMPTY_ENTRY_NANOS, response -> {}, 0, removal));
+        return new Replica.Write(0, null, false, now, now + EMPTY_ENTRY_NANOS, response -> {}, 0, removal);
     }
 
     /** Sends a batch that the proposer has kept to the log again. */

@@ -11,6 +11,7 @@ import io.aitta.kv.CommandTable;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.Queries;
 import io.aitta.kv.ReadAttempts;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WatermarkCheck;
 import io.aitta.kv.rows.RowReader;
@@ -189,6 +190,36 @@ public final class ReadGate {
         return meetsLock(query, level, locks.applied());
     }
 
+    /**
+     * Whether a query is the beginning of a scan, a count or a search that must wait for a log entry. These judge expiry by the
+     * time of their snapshot's last entry, so no key may have expired between that time and the query's own.
+     *
+     * @param nowMillis not before the query began
+     */
+    public boolean waitsForEntry(Query query, ReadLevel level, long nowMillis) {
+        boolean usesLoggedTime = query instanceof Query.Search
+                || ReadLocks.respectsLocks(level)
+                        && (query instanceof Query.Count
+                                || query instanceof ScanQuery scan
+                                        && scan.snapshot().isEmpty()
+                                        && !scan.everything());
+        if (!usesLoggedTime || store.applyState().getTimestampMillis() >= nowMillis) {
+            return false;
+        }
+        try {
+            return coldReads.withoutWaiting(store::nextExpiryMillis).orElse(Long.MAX_VALUE) <= nowMillis;
+        } catch (RowReader.NotCached | StoreException unknown) {
+            // An entry makes the answer needless. If the store has failed, the query itself reports that.
+            return true;
+        }
+    }
+
+    /** The time by which a scan or a count of a snapshot decides what has expired: see {@link #waitsForEntry}. */
+    public long timeOf(ApplyStateRecord snapshot, ReadLevel level) {
+        long loggedMillis = snapshot.getTimestampMillis();
+        return ReadLocks.respectsLocks(level) ? loggedMillis : Math.max(loggedMillis, clock.millis());
+    }
+
     /** Like {@link #waitsForLock}, for the locks of a snapshot. */
     public static boolean meetsLock(Query query, ReadLevel level, LockedKeys locked) {
         if (query instanceof ScanQuery scan) {
@@ -219,12 +250,16 @@ public final class ReadGate {
      * Reads keys, if this replica may serve the read without asking other replicas. Returns empty otherwise.
      *
      * @throws io.aitta.kv.space.WrongPartition if this replica does not own all of the keys
-     * @throws KeyLocked if the read must wait for the release of a lock
+     * @throws KeyLocked if the read must wait for the release of a lock, or for a log entry
      */
     public Optional<Result> read(List<GetOperation> gets, ReadLevel level) {
         return gets.size() == 1 && isCommand(gets.get(0))
                 ? readFirst(gets, level)
-                : readChecked(level, permission -> readApplied(gets, level, permission), unused -> {});
+                : readAll(gets, level, clock.millis());
+    }
+
+    private Optional<Result> readAll(List<GetOperation> gets, ReadLevel level, long nowMillis) {
+        return readChecked(level, permission -> readApplied(gets, level, permission, nowMillis), unused -> {});
     }
 
     /** Whether a read may run for long, so that its outcome reports its execution time. */
@@ -238,12 +273,24 @@ public final class ReadGate {
      * of XRANGE commands would fill the heap.
      */
     public Optional<Result> readFirst(List<GetOperation> gets, ReadLevel level) {
-        return Iterables.all(gets, Queries::needsOnlyValue)
-                ? read(gets, level)
-                : readChecked(level, permission -> readForOneTimeSlice(gets, level, permission), unused -> {});
+        return readFirst(gets, level, clock.millis());
     }
 
-    private Result readForOneTimeSlice(List<GetOperation> gets, ReadLevel level, Permission permission) {
+    /**
+     * Like {@link #readFirst(List, ReadLevel)}, as of an earlier time.
+     *
+     * @param nowMillis not before the read began. A read that has waited for a log entry keeps its time, or else it could
+     *     wait for ever at a hash whose fields keep expiring
+     */
+    Optional<Result> readFirst(List<GetOperation> gets, ReadLevel level, long nowMillis) {
+        return Iterables.all(gets, Queries::needsOnlyValue)
+                ? readAll(gets, level, nowMillis)
+                : readChecked(
+                        level, permission -> readForOneTimeSlice(gets, level, permission, nowMillis), unused -> {});
+    }
+
+    private Result readForOneTimeSlice(
+            List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         long begun = clock.nanos();
         long now = begun;
         var outcomes = new ArrayList<GetOutcome>();
@@ -251,7 +298,7 @@ public final class ReadGate {
         do {
             GetOutcome outcome;
             try {
-                outcome = readApplied(List.of(gets.get(outcomes.size())), level, permission)
+                outcome = readApplied(List.of(gets.get(outcomes.size())), level, permission, nowMillis)
                         .outcomes()
                         .get(0);
             } catch (RowReader.NotCached | KeyLocked mustWait) {
@@ -451,18 +498,18 @@ public final class ReadGate {
         return now != null && now.membership().contains(self);
     }
 
-    private Result readApplied(List<GetOperation> gets, ReadLevel level, Permission permission) {
+    private Result readApplied(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         if (gets.size() != 1 || !gets.get(0).hasSince()) {
-            return readWatched(gets, level, permission, clock.millis());
+            return readWatched(gets, level, permission, nowMillis);
         }
-        var response = WatermarkCheck.serve(gets.get(0).getSince(), strongReads(permission), removals);
+        var response = WatermarkCheck.serve(gets.get(0).getSince(), strongReads(permission, nowMillis), removals);
         return new Result(
                 List.of(GetOutcome.newBuilder().setSince(response).build()),
                 progress.newestIndex(),
                 permission.isLease);
     }
 
-    private WatermarkCheck.Source strongReads(Permission permission) {
+    private WatermarkCheck.Source strongReads(Permission permission, long readMillis) {
         long begun = clock.nanos();
         return new WatermarkCheck.Source() {
             @Override
@@ -476,8 +523,8 @@ public final class ReadGate {
             }
 
             @Override
-            public long nowMillis() {
-                return locks.timeAfterWriteSets(clock.millis());
+            public ReadTime time() {
+                return locks.timeOf(readMillis);
             }
 
             @Override

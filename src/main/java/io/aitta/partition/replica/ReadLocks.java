@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.kv.CommandTable;
-import io.aitta.kv.Evaluator;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
@@ -19,7 +19,7 @@ import java.util.List;
  *
  * <p>Strong reads respect the locks. So do session reads: the client of a transaction has seen the index of the entry that
  * took the locks, so a replica that may serve the client's read has either the locks or the new values. Eventual reads ignore
- * the locks, and may see half a transaction. Thread-safe.
+ * the locks, and may see half a transaction. The same reads wait until an expiry is in the log: see {@link ReadTime}. Thread-safe.
  */
 final class ReadLocks {
     private static final GetOutcome UNLOCKED = GetOutcome.newBuilder()
@@ -48,40 +48,37 @@ final class ReadLocks {
         return known;
     }
 
-    private static boolean respectsLocks(ReadLevel level) {
+    static boolean respectsLocks(ReadLevel level) {
         return level instanceof ReadLevel.Session session ? session.index() > 0 : ReadLevel.STRONG.equals(level);
     }
 
     /**
      * Serves reads from one snapshot of the store, as {@link ReplicaStore#get} does. The read is repeated if the locks have
      * changed before it had its snapshot. Otherwise it could see a write that has followed a transaction, and yet miss the
-     * transaction.
+     * transaction. It is also repeated if the log's time has stepped back, or new keys would look expired.
      *
      * @param nowMillis 0 to see expired keys too
-     * @throws KeyLocked if the read must wait for the release of a lock, or go to the primary
+     * @throws KeyLocked if the read must wait for the release of a lock or for a log entry, or go to the primary
      */
     List<GetOutcome> get(List<GetOperation> gets, ReadLevel level, long nowMillis, Runnable onSnapshot) {
         boolean isForCoordinator = !gets.isEmpty() && gets.get(0).hasRows();
         if (!isForCoordinator && !respectsLocks(level)) {
-            return store.get(gets, commands, nowMillis, LockedKeys.NONE, onSnapshot);
+            return store.get(gets, commands, ReadTime.at(timeOf(nowMillis).millis()), LockedKeys.NONE, onSnapshot);
         }
-        boolean isAttempt = !gets.isEmpty() && gets.get(0).hasAttempt();
         while (true) {
             var before = applied();
             if (isForCoordinator
                     && !before.permit(gets.get(0).getRows(), store.applyState().getAppliedTerm())) {
                 return Collections.nCopies(gets.size(), UNLOCKED);
             }
+            var time = timeOf(nowMillis);
             boolean[] hasChanged = {false};
-            var outcomes = store.get(
-                    gets,
-                    commands,
-                    nowMillis == 0 ? 0 : isAttempt ? timeAfterLog(nowMillis) : timeAfterWriteSets(nowMillis),
-                    isForCoordinator ? LockedKeys.NONE : before,
-                    () -> {
-                        hasChanged[0] = !store.applyState().getLocks().equals(before.message());
-                        onSnapshot.run();
-                    });
+            var outcomes = store.get(gets, commands, time, isForCoordinator ? LockedKeys.NONE : before, () -> {
+                var state = store.applyState();
+                hasChanged[0] =
+                        !state.getLocks().equals(before.message()) || state.getTimestampMillis() < time.loggedMillis();
+                onSnapshot.run();
+            });
             if (!hasChanged[0]) {
                 return outcomes;
             }
@@ -89,17 +86,14 @@ final class ReadLocks {
     }
 
     /**
-     * A write set raises the log's time to that of the coordinator, whose clock may be ahead. A key that its transaction
-     * has found expired must not reappear for a read.
+     * The log's time may be ahead of this node's, because it came from an earlier primary or from the table's coordinator.
+     * A key that a write has found expired must not reappear for a read.
+     *
+     * @param nowMillis 0 to see expired keys too
      */
-    long timeAfterWriteSets(long nowMillis) {
-        return store.applyState().hasLocks() ? timeAfterLog(nowMillis) : nowMillis;
-    }
-
-    /** The time that the evaluator would use. The clock of an earlier primary may have been ahead of this node's. */
-    private long timeAfterLog(long nowMillis) {
-        long loggedMillis = store.applyState().getTimestampMillis();
-        return loggedMillis - nowMillis > Evaluator.MAX_AHEAD_MILLIS ? nowMillis : Math.max(nowMillis, loggedMillis);
+    ReadTime timeOf(long nowMillis) {
+        long loggedMillis = nowMillis == 0 ? 0 : store.applyState().getTimestampMillis();
+        return new ReadTime(Math.max(nowMillis, loggedMillis), loggedMillis);
     }
 
     /** Whether a scan or a count of a state with these locks could miss a transaction that has been acknowledged. */

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.Exceptions;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.Seals;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
@@ -69,6 +70,11 @@ final class ReadQueue {
      */
     private LockedKeys triedLocks = LockedKeys.NONE;
 
+    /** Reads that wait at the primary for the next log entry, in arrival order: see {@link ReadTime}. */
+    private final ArrayDeque<Replica.Read> atExpiry = new ArrayDeque<>();
+    /** The applied index before the first read in {@link #atExpiry} was tried. */
+    private long triedIndex;
+
     /** The number of reads whose rows the I/O threads are prefetching. */
     private final AtomicInteger prefetching = new AtomicInteger();
 
@@ -92,7 +98,12 @@ final class ReadQueue {
     }
 
     boolean isEmpty() {
-        return forPrimary.isEmpty() && sessions.isEmpty() && atLock.isEmpty();
+        return forPrimary.isEmpty() && sessions.isEmpty() && atLock.isEmpty() && atExpiry.isEmpty();
+    }
+
+    /** Whether reads wait for a log entry with a later time. The caller must see to it that one is proposed. */
+    boolean waitsForEntry() {
+        return !atExpiry.isEmpty();
     }
 
     boolean sessionsWait() {
@@ -139,7 +150,10 @@ final class ReadQueue {
     boolean serveAll() {
         letSessionsWaitForPrimary();
         if (!atLock.isEmpty() && !local.reads().lockedKeys().message().equals(triedLocks.message())) {
-            leaveLocks();
+            tryAgain(atLock);
+        }
+        if (!atExpiry.isEmpty() && local.appliedIndex() != triedIndex) {
+            tryAgain(atExpiry);
         }
         try {
             return serveInOrder();
@@ -148,10 +162,10 @@ final class ReadQueue {
         }
     }
 
-    /** Moves the reads that have waited at a lock to the front of {@link #forPrimary}. */
-    private void leaveLocks() {
-        while (!atLock.isEmpty()) {
-            forPrimary.addFirst(atLock.removeLast());
+    /** Moves the reads that have waited at a lock or an expiry to the front of {@link #forPrimary}. */
+    private void tryAgain(ArrayDeque<Replica.Read> waiting) {
+        while (!waiting.isEmpty()) {
+            forPrimary.addFirst(waiting.removeLast());
         }
     }
 
@@ -184,7 +198,8 @@ final class ReadQueue {
 
     /** Removes all reads waiting for a primary. */
     void drainForPrimary(Consumer<Replica.Read> to) {
-        leaveLocks();
+        tryAgain(atLock);
+        tryAgain(atExpiry);
         local.readsWaitAtLock = false;
         while (!forPrimary.isEmpty()) {
             to.accept(forPrimary.removeFirst());
@@ -202,6 +217,7 @@ final class ReadQueue {
         };
         atLock.removeIf(read -> rejectIfLateAtLock(read, nowNanos));
         local.readsWaitAtLock = !atLock.isEmpty();
+        atExpiry.removeIf(read -> rejectIfLateAtExpiry(read, nowNanos));
         forPrimary.removeIf(rejectedIfLate);
         sessions.removeIf(rejectedIfLate);
         sessions.removeIf(read -> {
@@ -223,6 +239,21 @@ final class ReadQueue {
         return isLate;
     }
 
+    private static boolean rejectIfLateAtExpiry(Replica.Read read, long nowNanos) {
+        boolean isLate = read.isLate(nowNanos);
+        if (isLate) {
+            read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the expiry of a key was logged");
+        }
+        return isLate;
+    }
+
+    /** Rejects the reads that wait for a log entry, because none can be written. */
+    void rejectAtExpiry(ErrorReason reason, String why) {
+        while (!atExpiry.isEmpty()) {
+            atExpiry.removeFirst().reject(reason, "a key has expired, and that cannot be logged: " + why);
+        }
+    }
+
     void rejectAll(ErrorReason reason, String message) {
         letSessionsWaitForPrimary();
         drainForPrimary(read -> read.reject(reason, message));
@@ -232,7 +263,7 @@ final class ReadQueue {
      * Serves a read if this replica may. If the store cannot read a value and no other replica can, only this read is
      * rejected. The replica keeps running, because it can still order writes and read other values.
      *
-     * @return whether the read was served, started or rejected, or waits at a lock
+     * @return whether the read was served, started or rejected, or waits at a lock or an expiry
      */
     private boolean respond(Replica.Read read, ReadLevel level) {
         if (local.reads().isSealedFor(level)) {
@@ -243,19 +274,41 @@ final class ReadQueue {
         if (local.reads().waitsForLock(read.query(), level)) {
             return waitAtLock(read, locksBefore);
         }
+        long indexBefore = local.appliedIndex();
+        long nowMillis = local.millisAt(read.sinceNanos());
+        if (local.reads().waitsForEntry(read.query(), level, nowMillis)) {
+            return waitAtExpiry(read, indexBefore);
+        }
         if (!(read.query() instanceof Query.Keys keys)) {
             return rejectingFailures(read, () -> local.callStore(() -> startBulk(read, level)));
         }
         try {
             Supplier<Optional<ReadGate.Result>> fromCaches =
-                    () -> coldReads.withoutWaiting(() -> local.reads().readFirst(keys.gets(), level));
+                    () -> coldReads.withoutWaiting(() -> local.reads().readFirst(keys.gets(), level, nowMillis));
             return rejectingFailures(read, () -> sendIfPresent(read, local.callStore(fromCaches)));
         } catch (RowReader.NotCached cold) {
             setAside(read, keys, level);
             return true;
         } catch (KeyLocked locked) {
-            return waitAtLock(read, locksBefore);
+            return locked.isByExpiry() ? waitAtExpiry(read, indexBefore) : waitAtLock(read, locksBefore);
         }
+    }
+
+    /** @return false if this replica is not the primary */
+    private boolean waitAtExpiry(Replica.Read read, long indexBefore) {
+        if (!local.isPrimary()) {
+            return false;
+        }
+        if (atExpiry.size() >= limits.queuedReads()) {
+            read.reject(
+                    ErrorReason.OVERLOADED, "partition " + local.id() + " has " + atExpiry.size() + " reads waiting");
+            return true;
+        }
+        if (atExpiry.isEmpty()) {
+            triedIndex = indexBefore;
+        }
+        atExpiry.add(read);
+        return true;
     }
 
     /**
@@ -303,15 +356,15 @@ final class ReadQueue {
             prefetching.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
-            } else if (!rejectingFailures(read, () -> sendIfPresent(read, readUnlessLocked(keys, level)))) {
+            } else if (!rejectingFailures(read, () -> sendIfPresent(read, readUnlessLocked(read, keys, level)))) {
                 requeue(read);
             }
         });
     }
 
-    private Optional<ReadGate.Result> readUnlessLocked(Query.Keys keys, ReadLevel level) {
+    private Optional<ReadGate.Result> readUnlessLocked(Replica.Read read, Query.Keys keys, ReadLevel level) {
         try {
-            return local.reads().readFirst(keys.gets(), level);
+            return local.reads().readFirst(keys.gets(), level, local.millisAt(read.sinceNanos()));
         } catch (KeyLocked locked) {
             return Optional.empty();
         }

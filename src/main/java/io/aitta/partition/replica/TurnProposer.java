@@ -105,6 +105,7 @@ final class TurnProposer implements Proposer {
                     .map(write -> new Evaluator.Request(
                             write.stamp(), write.operations(), write.tags(), Set.of(), write.deadlines()))
                     .toList();
+            current.doubtTime(local.doubtMillis());
             current.begin(requests, local.nowMicros(), context.limits.batchBytes(), batch.mostOperations());
             proceed(current);
         }

@@ -378,6 +378,9 @@ final class WaitingRequests {
             if (!reads.serveAll()) {
                 renewLease();
             }
+            if (reads.waitsForEntry()) {
+                requestEntry(status);
+            }
         } else if (!isPrimary) {
             // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
             primaryElsewhere(status)
@@ -391,6 +394,19 @@ final class WaitingRequests {
         }
         if (!writes.isEmpty()) {
             proposeUnlessDelayed(status);
+        }
+    }
+
+    /** Queues a write for the reads that wait for a log entry, unless an entry is coming anyway. */
+    private void requestEntry(Status status) {
+        var rejection = flow.participation().writeRejection();
+        if (rejection.isPresent()) {
+            reads.rejectAtExpiry(ErrorReason.DISK_STALLED, rejection.get());
+        } else if (writes.isEmpty()
+                && proposing == null
+                && local.appliedIndex() >= status.lastIndex().value()) {
+            // If the write finds no memory, the next tick tries again.
+            writes.offer(ProposerContext.emptyWrite(local.nowNanos()), writeMemory::admits);
         }
     }
 

@@ -314,6 +314,7 @@ public final class PartitionRouter implements PartitionAccess {
                 && chooser.stall().filter(Stall::blocksThreads).isEmpty()
                 && (query.snapshot().isEmpty()
                         || chooser.nodeWithSnapshot(query).equals(Optional.of(self)))
+                && !local.reads().waitsForEntry(query, level, clock.millis())
                 && bulkReads.tryStart(
                         local,
                         query,

@@ -67,7 +67,7 @@ final class ClusterTime {
     /** Null until a time is confirmed. */
     private @Nullable Long confirmed;
 
-    /** A time that is known to have passed. It is used while nothing is confirmed and no other node is heard. */
+    /** A time that is known to have passed. While nothing is confirmed, it is the earliest possible time. */
     private @Nullable Long passed;
 
     private @Nullable Step step;
@@ -181,10 +181,13 @@ final class ClusterTime {
     }
 
     private Estimate unconfirmed(Range walls, long wall) {
+        // A clock that is behind that time is wrong. If all are, the time was not known after all.
+        var possible = passed != null && passed <= walls.high() && (passed > walls.low() || missesPeers())
+                ? new Range(passed, walls.high())
+                : walls;
         if (!peers.isEmpty()) {
-            passed = walls.low();
+            passed = possible.low();
         }
-        var possible = missesPeers() && passed != null ? Range.of(List.of(passed, wall)) : walls;
         return estimate(possible, clamp(wall, possible.low(), possible.high()));
     }
 

@@ -197,7 +197,7 @@ public final class DataCommand {
             RedisCommand command, TableSettings table, KeySpace keys, boolean isNested, @Nullable ReplyPacker packer) {
         keys.lookups().setCounting(isRead());
         try {
-            return prepare(command, table, keys.clockMillis(), isNested, packer, keys::hold)
+            return prepare(command, table, keys.latestMillis(), isNested, packer, keys::hold)
                     .run(keys);
         } catch (RedisException error) {
             return Replies.errorUnlessLimit(error);

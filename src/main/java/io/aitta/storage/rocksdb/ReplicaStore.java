@@ -3,6 +3,7 @@ package io.aitta.storage.rocksdb;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.CommandTable;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
@@ -105,7 +106,7 @@ public interface ReplicaStore {
      * @throws StoreException if a value is corrupt
      */
     default List<GetOutcome> get(List<GetOperation> gets, CommandTable commands, long nowMillis) {
-        return get(gets, commands, nowMillis, LockedKeys.NONE, () -> {});
+        return get(gets, commands, ReadTime.at(nowMillis), LockedKeys.NONE, () -> {});
     }
 
     /**
@@ -116,7 +117,7 @@ public interface ReplicaStore {
      *     again if the read has to be repeated
      */
     List<GetOutcome> get(
-            List<GetOperation> gets, CommandTable commands, long nowMillis, LockedKeys locked, Runnable onSnapshot);
+            List<GetOperation> gets, CommandTable commands, ReadTime time, LockedKeys locked, Runnable onSnapshot);
 
     /**
      * A point-in-time view of the replica. It can be read in chunks while further entries are applied. Must be closed.

@@ -6,6 +6,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Queries;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.RequestRows;
@@ -259,17 +260,17 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public List<GetOutcome> get(
-            List<GetOperation> gets, CommandTable commands, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
+            List<GetOperation> gets, CommandTable commands, ReadTime time, LockedKeys locked, Runnable onSnapshot) {
         return withOptimisticRead("read keys", isIntact -> {
             if (gets.size() > MAX_GETS_AT_ONCE || !Iterables.all(gets, Queries::needsOnlyValue)) {
-                return getOneByOne(gets, commands, nowMillis, locked, onSnapshot, isIntact);
+                return getOneByOne(gets, commands, time, locked, onSnapshot, isIntact);
             }
             var rowKeys = new ArrayList<byte[]>(gets.size());
             var owned = SlotRanges.of(applyState());
             gets.forEach(get -> rowKeys.add(locked.check(WrongPartition.check(RowLayout.value(get.getKey()), owned))));
             var rows = cached.tryGet(rowKeys).orElse(null);
             if (rows == null) {
-                return getOneByOne(gets, commands, nowMillis, locked, onSnapshot, isIntact);
+                return getOneByOne(gets, commands, time, locked, onSnapshot, isIntact);
             }
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             onSnapshot.run();
@@ -279,9 +280,9 @@ final class RocksReplica implements ReplicaStore {
                 if (Queries.needsChunks(gets.get(i), stored)) {
                     // The chunks must be from the same point in time as their header, so everything is read again from
                     // a snapshot.
-                    return getOneByOne(gets, commands, nowMillis, locked, onSnapshot, isIntact);
+                    return getOneByOne(gets, commands, time, locked, onSnapshot, isIntact);
                 }
-                outcomes.add(Queries.serve(gets.get(i), commands, stored, nowMillis, onBug));
+                outcomes.add(Queries.serve(gets.get(i), commands, stored, time, onBug));
             }
             return outcomes;
         });
@@ -294,7 +295,7 @@ final class RocksReplica implements ReplicaStore {
     private List<GetOutcome> getOneByOne(
             List<GetOperation> gets,
             CommandTable commands,
-            long nowMillis,
+            ReadTime time,
             LockedKeys locked,
             Runnable onSnapshot,
             BooleanSupplier isIntact) {
@@ -311,7 +312,7 @@ final class RocksReplica implements ReplicaStore {
                         guarded,
                         SlotRanges.of(applyState()),
                         revision,
-                        nowMillis,
+                        time,
                         store.timeLimit(),
                         store.workMemory(),
                         onBug);

@@ -3,7 +3,6 @@ package io.aitta.topology.reconciler;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.AlterTableRequest;
-import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.raft.Term;
 import io.aitta.topology.EpochPacing;
@@ -92,6 +91,7 @@ public final class Reconciler {
 
     private final Settings settings;
     private final NodeUptimes times = new NodeUptimes();
+    private final MaintenanceTimers maintenance = new MaintenanceTimers();
     private final PendingCommands commands = new PendingCommands();
     private final MoveBacklog backlog;
     private final MoveDriver driver;
@@ -144,7 +144,7 @@ public final class Reconciler {
      * @param usage disk usage and traffic, which must have been measured after the last move ended
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
-     * @param wallMillis Unix time in milliseconds, for display and for the end of maintenance
+     * @param wallMillis Unix time in milliseconds, for display
      */
     public Actions decide(
             Topology topology,
@@ -155,6 +155,7 @@ public final class Reconciler {
             long nowNanos,
             long wallMillis) {
         returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, repairAfterNanos));
+        maintenance.update(topology, nowNanos, wallMillis);
         var now = new ReconcileContext(topology, times, usage.disks(), usage.indexes(), reports, commands, nowNanos);
         backlog.refresh(now, usage);
         driver.decide(now);
@@ -168,8 +169,9 @@ public final class Reconciler {
             writeAtNanos = nowNanos + EpochPacing.intervalNanos(topology);
         }
         Set<PartitionId> watch = watch(topology);
-        long wakeAt =
-                Math.min(wakeAt(topology, usage, !watch.isEmpty(), nowNanos), expiryAt(topology, nowNanos, wallMillis));
+        long wakeAt = Math.min(
+                wakeAt(topology, usage, !watch.isEmpty(), nowNanos),
+                Math.max(nowNanos + POLL_NANOS, maintenance.nextEndNanos()));
         return new Actions(
                 writes,
                 commands.take(nowNanos),
@@ -203,8 +205,9 @@ public final class Reconciler {
         writes.addAll(manualSplitsForIndexes(topology, up, usage.indexes()));
         writes.addAll(forBalance(topology, splits));
         writes.addAll(removals(topology, up));
-        if (firstExpiryMillis(topology) <= wallMillis) {
-            writes.add(new TopologyCommand.ExpireMaintenance(wallMillis));
+        var over = maintenance.over(now.nowNanos());
+        if (!over.isEmpty()) {
+            writes.add(new TopologyCommand.ExpireMaintenance(over));
         }
         last = Optional.of(topology);
         returnedNodes.clear();
@@ -360,24 +363,6 @@ public final class Reconciler {
                                 .build(),
                         up))
                 .toList();
-    }
-
-    /** The Unix time at which the next maintenance ends; {@link Long#MAX_VALUE} if no node is in maintenance. */
-    private static long firstExpiryMillis(Topology topology) {
-        return topology.nodes().stream()
-                .flatMap(node -> node.maintenance().stream())
-                .mapToLong(Maintenance::getEndMillis)
-                .min()
-                .orElse(Long.MAX_VALUE);
-    }
-
-    /** When to look at the end of maintenance again: at least once a minute, because the wall clock may be adjusted. */
-    private static long expiryAt(Topology topology, long nowNanos, long wallMillis) {
-        long endMillis = firstExpiryMillis(topology);
-        if (endMillis == Long.MAX_VALUE) {
-            return Long.MAX_VALUE;
-        }
-        return nowNanos + Math.max(POLL_NANOS, Math.min(endMillis - wallMillis, 60_000) * 1_000_000);
     }
 
     private Set<PartitionId> watch(Topology topology) {

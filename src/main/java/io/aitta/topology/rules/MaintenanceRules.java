@@ -9,6 +9,7 @@ import io.aitta.proto.v1.EndMaintenanceRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.StopObstacle;
+import io.aitta.topology.Maintenances;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
@@ -23,8 +24,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Rules for the planned absence of nodes. Maintenance is part of the topology, so it outlives an orchestrator, and only
- * the orchestrator's clock decides when it is over.
+ * Rules for the planned absence of nodes. Maintenance is part of the topology, so it outlives an orchestrator. The
+ * orchestrator's {@code MaintenanceTimers} decide when it is over.
  *
  * <p>A grant has two steps. The node that gets the request applies the {@link StopRules} to the replicas' live state.
  * The orchestrator then grants the request only if no other maintenance has begun since that check, and writes the grant
@@ -32,9 +33,6 @@ import java.util.stream.Collectors;
  */
 public final class MaintenanceRules {
     private static final long MIN_MILLIS = 1_000;
-
-    /** Nothing is repaired meanwhile, so a longer absence needs a drain. The alerts in deploy/prometheus rely on it. */
-    private static final long MAX_MILLIS = 24 * 3_600_000L;
 
     private static final int MAX_OBSTACLES_NAMED = 10;
 
@@ -93,7 +91,7 @@ public final class MaintenanceRules {
         Validation.requireFeature(topology, Feature.MAINTENANCE, "node maintenance");
         long millis = request.getDurationMillis();
         Validation.rejectField(
-                millis < MIN_MILLIS || millis > MAX_MILLIS,
+                millis < MIN_MILLIS || millis > Maintenances.MAX_MILLIS,
                 ErrorReason.BAD_OPTION,
                 "duration_millis",
                 "maintenance lasts 1 second to 24 hours, not " + Long.toUnsignedString(millis)
@@ -125,10 +123,19 @@ public final class MaintenanceRules {
             NodeInfo node = Validation.node(topology, id);
             Maintenance granted =
                     node.maintenance().map(old -> longerOf(old, wanted)).orElse(wanted);
+            if (Feature.MAINTENANCE_DURATIONS.isEnabledAt(topology.clusterVersion())) {
+                long before = node.maintenance()
+                        .map(old -> Maintenances.longestMillis(old, now.nowMillis()))
+                        .orElse(0L);
+                granted = granted.toBuilder()
+                        .setRequests(granted.getRequests() + 1)
+                        .setLongestMillis(Math.max(before, millis))
+                        .setLastMillis(millis)
+                        .build();
+            }
             NodeInfo after = node.withMaintenance(Optional.of(granted));
             if (!after.equals(node)) {
-                long seconds = (granted.getEndMillis() - now.nowMillis()) / 1_000;
-                next.put(after).describe("node %s is in maintenance for at most %d s", id, seconds);
+                next.put(after).describe("node %s is in maintenance for %d s", id, millis / 1_000);
             }
         }
         return next;
@@ -156,7 +163,7 @@ public final class MaintenanceRules {
         var next = topology.toBuilder();
         topology.nodes().stream()
                 .filter(node -> node.maintenance()
-                        .filter(maintenance -> maintenance.getEndMillis() <= expire.nowMillis())
+                        .filter(maintenance -> maintenance.equals(expire.over().get(node.id())))
                         .isPresent())
                 .forEach(node -> end(next, node, "because its time is over"));
         return next;

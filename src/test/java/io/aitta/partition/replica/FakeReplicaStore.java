@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.CommandTable;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowReader;
@@ -127,7 +128,7 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
 
     @Override
     public List<GetOutcome> get(
-            List<GetOperation> gets, CommandTable commands, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
+            List<GetOperation> gets, CommandTable commands, ReadTime time, LockedKeys locked, Runnable onSnapshot) {
         throw new UnsupportedOperationException();
     }
 

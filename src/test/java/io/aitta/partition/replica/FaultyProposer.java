@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
@@ -12,12 +13,21 @@ import java.util.List;
 final class FaultyProposer extends PartitionProposer {
     private final LocalReplica local;
     private final ShellBug planted;
+    private final NodeClock clock;
     private boolean isSplitPending;
 
     FaultyProposer(ProposerContext context, ReplicaWiring node, ShellBug planted) {
         super(context, node.splits(), node.resources().disks());
         this.local = context.local;
         this.planted = planted;
+        this.clock = node.resources().clock();
+    }
+
+    @Override
+    long nowMicros() {
+        return planted == ShellBug.EVALUATES_BY_THE_WALL_CLOCK
+                ? 1_000 * clock.reading().wallMillis()
+                : super.nowMicros();
     }
 
     @Override

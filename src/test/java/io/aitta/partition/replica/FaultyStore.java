@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
@@ -48,6 +49,12 @@ final class FaultyStore {
                         real,
                         "replica",
                         arguments -> losingLocks(real.replica((PartitionId) arguments[0])));
+            case READS_EXPIRE_BY_THE_CLOCK ->
+                replace(
+                        Store.class,
+                        real,
+                        "replica",
+                        arguments -> ignoringLoggedTime(real.replica((PartitionId) arguments[0])));
             default -> real;
         };
     }
@@ -71,8 +78,22 @@ final class FaultyStore {
                 arguments -> real.get(
                         (List<GetOperation>) arguments[0],
                         DataCommands.TABLE,
-                        (long) arguments[2],
+                        (ReadTime) arguments[2],
                         LockedKeys.NONE,
+                        (Runnable) arguments[4]));
+    }
+
+    @SuppressWarnings("unchecked")
+    private static ReplicaStore ignoringLoggedTime(ReplicaStore real) {
+        return replace(
+                ReplicaStore.class,
+                real,
+                "get",
+                arguments -> real.get(
+                        (List<GetOperation>) arguments[0],
+                        DataCommands.TABLE,
+                        ReadTime.at(((ReadTime) arguments[2]).millis()),
+                        (LockedKeys) arguments[3],
                         (Runnable) arguments[4]));
     }
 
@@ -118,7 +139,7 @@ final class FaultyStore {
                         ((List<GetOperation>) arguments[0])
                                 .stream().map(FaultyStore::withOtherRequests).toList(),
                         DataCommands.TABLE,
-                        (long) arguments[2],
+                        (ReadTime) arguments[2],
                         (LockedKeys) arguments[3],
                         (Runnable) arguments[4]));
     }

@@ -29,6 +29,14 @@ enum ShellBug {
     RESUMES_ANOTHER_SNAPSHOT(Kind.ISOLATION),
     /** A purge also removes the first row of the retained history. */
     GAP_AT_START_OF_HISTORY(Kind.ISOLATION),
+    /** A strong read reports an expiry that is not in the log yet. */
+    READS_EXPIRE_BY_THE_CLOCK(Kind.TRANSFER),
+    /** A maintenance ends when the orchestrator's time has reached its expected end. */
+    MAINTENANCE_ENDS_BY_THE_CLOCK(Kind.TRANSFER),
+    /** A primary takes the time of its entries from its wall clock, not from its node's clock. */
+    EVALUATES_BY_THE_WALL_CLOCK(Kind.TRANSFER),
+    /** A node takes the time from its own wall clock when it starts, instead of from the nodes that kept running. */
+    STARTS_BY_ITS_OWN_CLOCK(Kind.KILL),
     /** A parent keeps evaluating with the slots that it had before a split. */
     PARENT_KEEPS_SLOTS(null),
     /** Versions start again after a split. */
@@ -65,6 +73,18 @@ enum ShellBug {
 
     ShellBug(Kind shownBy) {
         this.shownBy = shownBy;
+    }
+
+    ShellClocks.Faults clockFaults() {
+        return switch (this) {
+            case MAINTENANCE_ENDS_BY_THE_CLOCK -> ShellClocks.Faults.ALL_STEP;
+            case EVALUATES_BY_THE_WALL_CLOCK, STARTS_BY_ITS_OWN_CLOCK -> ShellClocks.Faults.ONE_WRONG;
+            default -> ShellClocks.Faults.NONE;
+        };
+    }
+
+    boolean needsTimedClients() {
+        return compareTo(READS_EXPIRE_BY_THE_CLOCK) >= 0 && compareTo(STARTS_BY_ITS_OWN_CLOCK) <= 0;
     }
 
     boolean needsPlainClients() {

@@ -55,6 +55,9 @@ final class ShellOrchestrator {
     /** Null while only admin commands and elections change the topology. */
     private Reconciler reconciler;
 
+    /** The node whose clock the orchestrator reads; null for the true time. */
+    private ShellNode host;
+
     private LoadSupervisor supervisor = new LoadSupervisor(LOAD_TIMEOUTS);
 
     ShellOrchestrator(ShellWorld world) {
@@ -124,6 +127,19 @@ final class ShellOrchestrator {
         supervisor = new LoadSupervisor(LOAD_TIMEOUTS);
     }
 
+    /** Lets another node take over, with its own idea of the time. */
+    void moveTo(ShellNode node) {
+        world.trace("the orchestrator moves to %s", node.id);
+        host = node;
+        startReconciler();
+    }
+
+    long nowMillis() {
+        return host == null || !host.isUp()
+                ? world.nowMillis()
+                : host.process().orElseThrow().resources.clock().millis();
+    }
+
     void onHeartbeat(LoadCommand heartbeat) {
         supervisor.onHeartbeat(topology, heartbeat);
     }
@@ -157,7 +173,7 @@ final class ShellOrchestrator {
         var up = up();
         long now = world.time.nanos();
         reports.values().removeIf(report -> !up.contains(report.primary()));
-        var actions = reconciler.decide(topology, up, Set.of(), ClusterUsage.UNKNOWN, reports, now, now / MILLI);
+        var actions = reconciler.decide(topology, up, Set.of(), ClusterUsage.UNKNOWN, reports, now, nowMillis());
         reports.keySet().retainAll(actions.watch());
         actions.writes().forEach(this::apply);
         actions.commands().forEach(this::send);

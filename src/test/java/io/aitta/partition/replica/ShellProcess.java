@@ -43,6 +43,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -116,7 +117,13 @@ final class ShellProcess {
         replicas = resources.replicas();
         retention = newRetention();
         store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
-        resources.clock().setMembers(world.ids());
+        if (world.planted == ShellBug.STARTS_BY_ITS_OWN_CLOCK) {
+            // It has confirmed its own clock, and does not listen to the others until it has run for a while.
+            resources.clock().setMembers(Set.of(id));
+            world.time.after(2_000 * MILLI, () -> resources.clock().setMembers(world.ids()));
+        } else {
+            resources.clock().setMembers(world.ids());
+        }
         Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, world.incomingFileBytes);
         var disks = new HealthMonitor.Disks(resources.stalls()::fault, () -> 0, () -> STALL);
         health = new HealthMonitor(id, number, disks, address -> {}, this::nanos);

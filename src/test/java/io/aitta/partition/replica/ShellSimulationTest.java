@@ -90,6 +90,7 @@ class ShellSimulationTest {
     void wrongClocksChangeNoResult() {
         Seeds.each(seed -> run(seed, ShellBug.NONE, "clocks", world -> {
             world.clocks.faults = seed % 3 == 0 ? ShellClocks.Faults.ALL_STEP : ShellClocks.Faults.ONE_WRONG;
+            world.hasTimedClients = true;
         }));
     }
 
@@ -154,6 +155,8 @@ class ShellSimulationTest {
         return run(seed, planted, name, world -> {
             world.hasScripts = planted == ShellBug.SCRIPTS_READ_SECONDARIES;
             world.hasPlainClients = planted.needsPlainClients();
+            world.hasTimedClients = planted.needsTimedClients();
+            world.clocks.faults = planted.clockFaults();
         });
     }
 

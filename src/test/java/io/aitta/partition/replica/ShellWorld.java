@@ -74,6 +74,8 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     private final List<ShellRetries> retries = new ArrayList<>();
     private final List<ShellLocks> locks = new ArrayList<>();
+    private final List<ShellExpiry> expiries = new ArrayList<>();
+    private final List<ShellMaintenance> maintenances = new ArrayList<>();
     private final Set<String> versions = new HashSet<>();
 
     /** The highest acknowledged version of each key. */
@@ -102,6 +104,9 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     /** Whether {@link ShellRetries} and {@link ShellLocks} run, which use only what a plain gRPC stub has. */
     boolean hasPlainClients;
+
+    /** Whether {@link ShellExpiry} and {@link ShellMaintenance} run. */
+    boolean hasTimedClients;
 
     /** Whether replicas keep moving from node to node. */
     boolean hasMoves;
@@ -165,6 +170,12 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
             locks.add(new ShellLocks(this));
             locks.forEach(ShellLocks::begin);
         }
+        if (hasTimedClients) {
+            expiries.add(new ShellExpiry(this));
+            expiries.forEach(ShellExpiry::begin);
+            maintenances.add(new ShellMaintenance(this));
+            maintenances.forEach(ShellMaintenance::begin);
+        }
         if (hasScripts) {
             nodes.values().forEach(node -> scripts.add(new ShellScripts(node, this)));
             scripts.forEach(ShellScripts::resume);
@@ -191,6 +202,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         burstUntilNanos = TROUBLE + 2 * BURST;
         stopFaults();
         until(TROUBLE + RECOVERY);
+        await("each maintenance ends", QUIET_PHASE, () -> maintenances.stream().allMatch(ShellMaintenance::hasEnded));
         if (!orchestrator.isSettled()) {
             await("all splits and moves end", SETTLING, orchestrator::isSettled);
             until(time.nanos() + QUIET_PHASE);
@@ -216,6 +228,9 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     private void expectSuccess() {
         expectPlainClientsToSucceed();
+        expiries.forEach(ShellExpiry::expectSuccess);
+        await("a key expires on time", QUIET_PHASE, () -> expiries.stream().allMatch(ShellExpiry::hasSucceeded));
+        expiries.forEach(ShellExpiry::stop);
         clients.forEach(ShellClient::expectSuccess);
         banks.forEach(ShellBank::expectSuccess);
         scripts.forEach(ShellScripts::expectSuccess);
@@ -413,7 +428,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         }
         // Plain clients leave request ids and locks, which expire later. So do keys that were written under a wrong
         // clock.
-        boolean mayKeepSome = hasPlainClients || clocks.faults != ShellClocks.Faults.NONE;
+        boolean mayKeepSome = hasPlainClients || hasTimedClients || clocks.faults != ShellClocks.Faults.NONE;
         if (replica.nextExpiryMillis().stream().anyMatch(millis -> !mayKeepSome || millis < nowMillis() - 1_000)) {
             throw failed(partition.id() + " on " + node.id + " has kept an expired key");
         }

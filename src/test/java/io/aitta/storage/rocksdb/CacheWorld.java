@@ -8,6 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.KeySpan;
@@ -344,7 +345,8 @@ final class CacheWorld implements AutoCloseable {
         }
         var replica = store.replica(partition);
         var expected = replica.get(gets, DataCommands.TABLE, 1);
-        assertThat(replica.get(gets, DataCommands.TABLE, 1, LockedKeys.NONE, () -> changeAndWriteBack(partition)))
+        assertThat(replica.get(
+                        gets, DataCommands.TABLE, ReadTime.at(1), LockedKeys.NONE, () -> changeAndWriteBack(partition)))
                 .as("a slow read")
                 .isEqualTo(expected);
     }
@@ -365,7 +367,7 @@ final class CacheWorld implements AutoCloseable {
                 loadRangeSlowly(partition);
             }
         };
-        assertThat(replica.get(gets, DataCommands.TABLE, 1, LockedKeys.NONE, meanwhile))
+        assertThat(replica.get(gets, DataCommands.TABLE, ReadTime.at(1), LockedKeys.NONE, meanwhile))
                 .as("a slow read of a stream")
                 .isEqualTo(expected);
     }

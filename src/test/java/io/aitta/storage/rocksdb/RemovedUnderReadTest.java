@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.ReadTime;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.redis.DataCommands;
@@ -106,7 +107,7 @@ class RemovedUnderReadTest {
                 .setRedis(Commands.request(Commands.command("json.get", "doc0", "$.n")))
                 .build();
         var isFirst = new AtomicBoolean(true);
-        var outcomes = replica.get(List.of(get), DataCommands.TABLE, 1, LockedKeys.NONE, () -> {
+        var outcomes = replica.get(List.of(get), DataCommands.TABLE, ReadTime.at(1), LockedKeys.NONE, () -> {
             if (isFirst.getAndSet(false)) {
                 action.run();
             }

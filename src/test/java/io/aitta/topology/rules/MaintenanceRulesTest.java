@@ -18,6 +18,7 @@ import io.aitta.topology.TopologyCommand.RegisterNode;
 import io.aitta.topology.balancer.Planner;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -88,14 +89,19 @@ class MaintenanceRulesTest {
     }
 
     @Test
-    void maintenanceEndsAtItsTimeWhichARepeatedRequestExtendsButNeverShortens() {
-        cluster.accept(begin(MINUTE, false, "n1"));
+    void aMaintenanceThatWasRenewedIsNotEndedByItsEarlierTimer() {
         cluster.accept(begin(MINUTE.multipliedBy(2), false, "n1"));
+        var first = cluster.node("n1").maintenance().orElseThrow();
         assertThat(cluster.rejected(begin(Duration.ofHours(25), false, "n1")).message())
                 .contains("1 second to 24 hours");
-        cluster.unchangedBy(begin(MINUTE, true, "n1"));
-        cluster.unchangedBy(new ExpireMaintenance(NOW_MILLIS + 119_999));
-        cluster.accept(new ExpireMaintenance(NOW_MILLIS + 120_000));
+        cluster.accept(begin(MINUTE, true, "n1"));
+        var renewed = cluster.node("n1").maintenance().orElseThrow();
+        assertThat(renewed.getEndMillis()).isEqualTo(NOW_MILLIS + 120_000);
+        assertThat(renewed.getLongestMillis()).isEqualTo(120_000);
+        assertThat(renewed.getUntilRestart()).isFalse();
+
+        cluster.unchangedBy(new ExpireMaintenance(Map.of(id("n1"), first)));
+        cluster.accept(new ExpireMaintenance(Map.of(id("n1"), renewed)));
         assertThat(cluster.node("n1").inMaintenance()).isFalse();
     }
 

@@ -3,6 +3,7 @@ package io.aitta.partition.replica.host;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.LocalReplica;
@@ -73,6 +74,9 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private long checkedChanges = -1;
     private long earliestExpiryMillis;
 
+    /** The time at the last check. If the time has stepped back since, so must the logs. */
+    private long checkedMillis;
+
     /** Replicas whose expiry index an I/O thread is searching. */
     private final Set<LocalReplica> searching = new HashSet<>();
 
@@ -114,7 +118,9 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private Behavior<Command> onCheck() {
         long changes = replicas.changes();
-        if (changes == checkedChanges && partitions.nowMillis() < earliestExpiryMillis) {
+        long beforeMillis = checkedMillis;
+        checkedMillis = partitions.nowMillis();
+        if (changes == checkedChanges && checkedMillis < earliestExpiryMillis && checkedMillis >= beforeMillis) {
             return this;
         }
         checkedChanges = changes;
@@ -166,9 +172,16 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private void queueIfDue(LocalReplica replica, long nextMillis, long dueMillis) {
         earliestExpiryMillis = Math.min(earliestExpiryMillis, nextMillis);
         replica.gauges().setExpiryLagMillis(Math.max(0, partitions.nowMillis() - nextMillis));
-        if (nextMillis <= dueMillis && !inFlight.contains(replica)) {
+        if ((nextMillis <= dueMillis || mustStepBack(replica, dueMillis)) && !inFlight.contains(replica)) {
             waiting.add(replica);
         }
+    }
+
+    /** Whether the log's time was wrong. It steps back with the first entry after the removal of all that has expired by it. */
+    private static boolean mustStepBack(LocalReplica replica, long nowMillis) {
+        return replica.store().applyState().getTimestampMillis() - nowMillis > Evaluator.MAX_AHEAD_MILLIS
+                && replica.isPrimary()
+                && !replica.id().isCoordinator();
     }
 
     /** A failure is expected if the replica was removed during the check. */

@@ -189,10 +189,10 @@ public final class BulkReads implements BulkReader {
         if (taken instanceof Taken.Acquired acquired) {
             Supplier<Optional<BulkReply>> read = () -> viewFor(replica, query, level, acquired.snapshot())
                     .map(view -> query instanceof ScanQuery scan
-                            ? scan(replica, scan, view, acquired.snapshot())
+                            ? scan(replica, scan, level, view, acquired.snapshot())
                             : query instanceof Query.Run run
                                     ? run(replica, run.request(), view)
-                                    : count(replica, (Query.Count) query, view));
+                                    : count(replica, (Query.Count) query, level, view));
             execute(executorForRows(), replica, read, reply -> {
                 // Release the snapshot before responding, because the request for the next page may come immediately.
                 giveBack(acquired.snapshot(), query, reply.orElse(null));
@@ -240,7 +240,8 @@ public final class BulkReads implements BulkReader {
                                 query, level, new LockedKeys(view.applyState().getLocks())));
     }
 
-    private static BulkReply scan(LocalReplica replica, ScanQuery query, ReplicaStore.View view, Snapshot snapshot) {
+    private static BulkReply scan(
+            LocalReplica replica, ScanQuery query, ReadLevel level, ReplicaStore.View view, Snapshot snapshot) {
         var applied = view.applyState();
         if (!query.everything()
                 && !SlotRanges.of(applied).contains(query.selection().slots())) {
@@ -258,7 +259,7 @@ public final class BulkReads implements BulkReader {
                         maxRows,
                         maxBytes,
                         query.keysOnly(),
-                        replica.nowMillis());
+                        replica.reads().timeOf(applied, level));
         String name = page.next() == null ? "" : new SnapshotId(replica.node(), snapshot.number()).toString();
         return new ScanReply.Page(
                 page,
@@ -292,11 +293,12 @@ public final class BulkReads implements BulkReader {
                 .isPresent();
     }
 
-    private static BulkReply count(LocalReplica replica, Query.Count query, ReplicaStore.View view) {
+    private static BulkReply count(LocalReplica replica, Query.Count query, ReadLevel level, ReplicaStore.View view) {
         var applied = view.applyState();
         return SlotRanges.of(applied).contains(query.selection().slots())
                 ? new CountReply.Counted(
-                        view.estimate(query.selection(), replica.nowMillis()), applied.getAppliedIndex())
+                        view.estimate(query.selection(), replica.reads().timeOf(applied, level)),
+                        applied.getAppliedIndex())
                 : misrouted(replica, query.selection());
     }
 

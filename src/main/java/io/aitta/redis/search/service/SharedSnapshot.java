@@ -20,14 +20,12 @@ final class SharedSnapshot implements ReplicaView, AutoCloseable {
     private final LocalReplica replica;
     private final ReplicaStore.Snapshot snapshot;
     private final BooleanSupplier hasDiskSpace;
-    private final long nowMillis;
     private final AtomicInteger users = new AtomicInteger(1);
 
     SharedSnapshot(LocalReplica replica, ReplicaStore.Snapshot snapshot, BooleanSupplier hasDiskSpace) {
         this.replica = replica;
         this.snapshot = snapshot;
         this.hasDiskSpace = hasDiskSpace;
-        nowMillis = replica.nowMillis();
     }
 
     SharedSnapshot retain() {
@@ -49,9 +47,10 @@ final class SharedSnapshot implements ReplicaView, AutoCloseable {
         return snapshot.rows();
     }
 
+    /** The log's time, so that a document that a search has found expired stays missing: see {@code ReadGate.waitsForEntry}. */
     @Override
     public long nowMillis() {
-        return nowMillis;
+        return applied().getTimestampMillis();
     }
 
     @Override

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Connection } from './connection.js';
-import { RedisError, UnavailableError, type BatchError } from './errors.js';
+import { OutcomeUnknownError, RedisError, RejectedError, UnavailableError, type BatchError } from './errors.js';
 import { Election, Lease, type LockOptions } from './lock.js';
 import { batchResults, bytes, condition, enumName, int64, millis, operation, redisReply, value, type Message } from './messages.js';
 import type { CallOptions, Condition, Data, Entry, RedisReply, ScanOptions, Transaction, TransactionResult, TtlOption, Value, WriteOptions } from './types.js';
@@ -24,7 +24,12 @@ export class Table {
   }
 
   #write(method: string, request: Message, { signal, requestId }: WriteOptions) {
-    return this.#connection.call(method, { table: this.name, header: { requestId: requestId || randomUUID() }, ...request }, signal);
+    const header = { requestId: requestId || randomUUID() };
+    return this.#connection.call(method, { table: this.name, header, ...request }, signal).catch((error) => {
+      // The application repeats a write, whose earlier call may have been applied.
+      if (!requestId || !(error instanceof RejectedError) || 'final' in error.metadata) throw error;
+      throw Object.assign(new OutcomeUnknownError(error.message, error.reason, error.metadata), { requestId });
+    });
   }
 
   /** Returns null if the key is missing. */

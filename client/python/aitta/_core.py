@@ -129,8 +129,11 @@ def methods(channel: Any, service: Any) -> dict[str, Any]:
     }
 
 
-def error_of(failure: grpc.RpcError, request_id: str = "") -> errors.AittaError:
-    """Classifies a failed call by its status code, as kv.proto describes. Only a write has a `request_id`."""
+def error_of(failure: grpc.RpcError, request_id: str = "", is_repeated: bool = False) -> errors.AittaError:
+    """Classifies a failed call by its status code, as kv.proto describes. Only a write has a `request_id`.
+
+    is_repeated: whether the application repeats a write, whose earlier call may have been applied.
+    """
     info = error_details_pb2.ErrorInfo()
     for name, value in failure.trailing_metadata() or ():
         if name == "grpc-status-details-bin":
@@ -138,7 +141,7 @@ def error_of(failure: grpc.RpcError, request_id: str = "") -> errors.AittaError:
                 detail.Unpack(info)
     code = failure.code().name
     message = f"{info.reason or code}: {failure.details()}"
-    if code not in _NOT_REJECTED:
+    if code not in _NOT_REJECTED and (not is_repeated or "final" in info.metadata):
         return _REJECTIONS.get(code, errors.RejectedError)(message, info.reason, info.metadata)
     if not request_id:
         return errors.UnavailableError(message, info.reason, info.metadata)

@@ -133,13 +133,15 @@ class Client:
         metadata = (("authorization", f"Bearer {token.strip()}"),) if token else None
         return method(request, timeout=timeout, metadata=metadata)
 
-    async def _call(self, method: str, request: Any, request_id: str = "", timeout: float | None = None) -> Any:
+    async def _call(
+        self, method: str, request: Any, request_id: str = "", timeout: float | None = None, is_repeated: bool = False
+    ) -> Any:
         try:
             call = self._start(self._methods[method], request, self._timeout if timeout is None else timeout)
             response = await runtime.result(call, self._closed)
         except grpc.RpcError as failure:
             self._check_open()
-            raise core.error_of(failure, request_id) from None
+            raise core.error_of(failure, request_id, is_repeated) from None
         if response is None:
             self._check_open()
         return response
@@ -206,8 +208,8 @@ class Table:
 
     async def _write(self, method: str, request: Any, request_id: str | None) -> Any:
         request.table = self.name
-        request.header.request_id = request_id = request_id or secrets.token_urlsafe(16)
-        return await self._client._call(method, request, request_id)
+        request.header.request_id = request_id or secrets.token_urlsafe(16)
+        return await self._client._call(method, request, request.header.request_id, is_repeated=bool(request_id))
 
     async def get(self, key: Data) -> kv.GetResponse | None:
         """The key's `value`, `version` and `remaining_millis`; None if the key is missing."""

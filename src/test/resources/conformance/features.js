@@ -183,6 +183,9 @@ test('errors', async (t) => {
   const reader = await tableOf(NODE, { ...SECURE, token: () => process.env.READER });
   equal(await reader.get('k'), null);
   await rejects(reader.set('k', 'v'), aitta.AccessDeniedError);
+  await rejects(reader.set('k', 'v', { requestId: 'again' }), aitta.OutcomeUnknownError);
+  await table.set('text', 'no number');
+  await rejects(table.increment('text', 1, { requestId: 'again' }), aitta.RejectedError);
   const app = await tableOf(NODE, { tls: { ...SECURE.tls, cert: readFileSync(process.env.CERT), key: readFileSync(process.env.KEY) } });
   await rejects(app.set('k', 'v'), /the user 'app'/);
   await rejects((await tableOf(NODE, { ...SECURE, serverName: 'other.test', timeoutMs: 500 })).get('k'), aitta.UnavailableError);

@@ -142,6 +142,9 @@ class Blocking(unittest.TestCase):
         with aitta.Client(NODE, tls=os.environ["CA"], token=lambda: os.environ["READER"]) as reader:
             self.assertIsNone(reader.table().get("k"))
             self.assertRaisesRegex(aitta.AccessDeniedError, "PERMISSION_DENIED", reader.table().set, "k", "v")
+            self.assertRaises(aitta.OutcomeUnknownError, reader.table().set, "k", "v", request_id="repeated")
+        self.table.set("text", "no number")
+        self.assertRaisesRegex(aitta.RejectedError, "NOT_A_NUMBER", self.table.increment, "text", request_id="repeated")
         with aitta.Client(NODE, tls=os.environ["CA"], certificate=(os.environ["CERT"], os.environ["KEY"])) as app:
             self.assertRaisesRegex(aitta.AccessDeniedError, "the user 'app'", app.table().set, "k", "v")
         with aitta.Client(NODE, server_name="other.test", timeout=0.5, **SECURE) as misled:

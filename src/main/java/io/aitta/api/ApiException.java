@@ -21,6 +21,7 @@ import io.aitta.proto.v1.ValueType;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import org.apache.pekko.http.scaladsl.model.http2.PeerClosedStreamException;
 import org.apache.pekko.stream.AbruptStageTerminationException;
@@ -36,6 +37,14 @@ import org.slf4j.LoggerFactory;
 public final class ApiException extends RuntimeException {
     static final String DOMAIN = "aitta.io";
     private static final long serialVersionUID = 1L;
+    private static final String FINAL = "final";
+    private static final Set<Code> NOT_REJECTED = Set.of(
+            Code.UNAVAILABLE,
+            Code.RESOURCE_EXHAUSTED,
+            Code.DEADLINE_EXCEEDED,
+            Code.CANCELLED,
+            Code.UNKNOWN,
+            Code.INTERNAL);
     private static final int RETRY_UNKNOWN_MILLIS = 100;
     private static final Logger LOG = LoggerFactory.getLogger(ApiException.class);
 
@@ -122,7 +131,30 @@ public final class ApiException extends RuntimeException {
         Map<String, String> metadata = rejected.getSessionsFromMillis() == 0
                 ? Map.of()
                 : Map.of("sessions_from_millis", Long.toString(rejected.getSessionsFromMillis()));
-        return of(rejected.getReason(), rejected.getMessage()).with(metadata);
+        var error = of(rejected.getReason(), rejected.getMessage()).with(metadata);
+        return rejected.getIsFinal() ? error.asFinal() : error;
+    }
+
+    /** Marks a rejection that holds for every attempt of its request: see kv.proto. */
+    public ApiException asFinal() {
+        return and(FINAL, "true");
+    }
+
+    public boolean isFinal() {
+        return metadata.containsKey(FINAL);
+    }
+
+    /**
+     * This error for a write of which gRPC has made an earlier attempt. That one may have been applied, so a status that says
+     * "nothing has happened" becomes an unknown outcome, unless the rejection is final.
+     */
+    public ApiException afterEarlierAttempt() {
+        return isFinal() || NOT_REJECTED.contains(code)
+                ? this
+                : outcomeUnknown(
+                        "an earlier attempt may have been applied, and its retry was rejected with " + reason + ": "
+                                + message,
+                        false);
     }
 
     /** Returns the error for a value operation on a key that holds a collection. */

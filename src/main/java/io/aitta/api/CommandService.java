@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.protobuf.ByteString;
 import io.aitta.platform.security.Principal;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
@@ -40,4 +41,7 @@ public interface CommandService {
 
     /** Stores a script of a backup. */
     CompletionStage<StoreScriptResponse> storeScript(StoreScriptRequest request);
+
+    /** A command that changes nothing, and whose reply is an array that ends with the revision of the key's partition. */
+    RedisCommand commandForRevision(ByteString key);
 }

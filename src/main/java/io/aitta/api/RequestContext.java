@@ -57,6 +57,9 @@ public final class RequestContext {
 
     private BooleanSupplier isCancelled = () -> false;
 
+    /** Whether gRPC has sent this request before, and the request may change something. */
+    private boolean isRetriedChange;
+
     private String clientAddress = "";
     private String clientName = "";
     private String user = "";
@@ -364,5 +367,14 @@ public final class RequestContext {
     @Nullable
     WriteStages stages() {
         return stages;
+    }
+
+    public void markAsRetriedChange() {
+        isRetriedChange = true;
+    }
+
+    /** See {@link #isRetriedChange}. */
+    public boolean isRetriedChange() {
+        return isRetriedChange;
     }
 }

@@ -63,10 +63,10 @@ public abstract sealed class AittaException extends RuntimeException {
 
     /**
      * Returns the error to report when the last attempt failed with this error and an earlier one got no response. The
-     * outcome is then unknown, unless the earlier attempt must have failed in the same way.
+     * outcome is then unknown, unless the cluster has said that the rejection holds for every attempt.
      */
     public final AittaException afterLostTry() {
-        return this instanceof OutcomeUnknown || this instanceof Rejected rejected && rejected.isDefinitive()
+        return this instanceof OutcomeUnknown || this instanceof Rejected rejected && rejected.isFinal()
                 ? this
                 : new OutcomeUnknown(
                         "an earlier attempt got no response, and the last one failed: " + getMessage(), this);
@@ -141,15 +141,9 @@ public abstract sealed class AittaException extends RuntimeException {
             }
         }
 
-        /**
-         * Whether every attempt of this request must have been rejected, so that nothing has changed. This does not
-         * hold for VALUE_TOO_LARGE and REQUEST_TOO_LARGE: whether an append or a script's changes fit depends on the stored
-         * values, so an earlier attempt may have succeeded.
-         */
-        boolean isDefinitive() {
-            return kind == Kind.BAD_INPUT
-                    && reason() != ErrorReason.VALUE_TOO_LARGE
-                    && reason() != ErrorReason.REQUEST_TOO_LARGE;
+        /** Whether the rejection holds for every attempt of this request, even for one that is still on its way. */
+        boolean isFinal() {
+            return metadata.containsKey("final");
         }
 
         /**

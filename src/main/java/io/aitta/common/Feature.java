@@ -43,6 +43,9 @@ public enum Feature {
     /** A maintenance records its durations, which an orchestrator of release 0.6.0 would not update. */
     MAINTENANCE_DURATIONS(7),
 
+    /** The rows of request ids are in windows that do not depend on the wall clock, where release 0.6.0 would not look. */
+    ALTERNATING_REQUEST_WINDOWS(7),
+
     /** Users with the role monitor, which release 0.6.0 does not know. */
     MONITOR_ROLE(7),
 

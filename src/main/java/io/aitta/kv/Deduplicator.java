@@ -33,7 +33,7 @@ import java.util.Optional;
  *       rejected, because it could raise the floor for all clients. Both rejections name a start time that is accepted.
  * </ul>
  *
- * <p>Rejections are not remembered and change nothing, so a later attempt may succeed. Not thread-safe.
+ * <p>These rejections are not remembered, unlike {@link FinalRejections}. Not thread-safe.
  */
 public final class Deduplicator {
     private final SessionTable sessions;
@@ -173,15 +173,17 @@ public final class Deduplicator {
                     "a session needs a client id of 1 to " + MAX_CLIENT_ID_BYTES
                             + " bytes (16 random ones) and a sequence from 1"));
         }
+        var session = sessions.find(stamp.getClientId());
+        // A session that was accepted once keeps its outcomes, even if the clock has been set back since.
+        long acceptedMillis = Math.max(sessions.floorMillis(), session == null ? 0 : session.startedMillis());
         if (stamp.getStartedMillis() < 0
-                || stamp.getStartedMillis() > Math.max(sessions.floorMillis(), timestampMillis + MAX_AHEAD_MILLIS)) {
+                || stamp.getStartedMillis() > Math.max(acceptedMillis, timestampMillis + MAX_AHEAD_MILLIS)) {
             return rejectSession(
                     ErrorReason.SESSION_AHEAD,
                     "the session's start time is " + Long.toUnsignedString(stamp.getStartedMillis()) + " ms, but it is "
                             + timestampMillis + " ms now; begin a new session with a start time from GetTime",
                     timestampMillis);
         }
-        var session = sessions.find(stamp.getClientId());
         if (session == null && stamp.getStartedMillis() < sessions.floorMillis()) {
             return rejectSession(
                     ErrorReason.SESSION_EXPIRED,

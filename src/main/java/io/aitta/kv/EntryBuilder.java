@@ -170,6 +170,11 @@ public final class EntryBuilder {
         return execution;
     }
 
+    /** See {@link OperationRunner#reject}. */
+    public Execution reject(Operation operation, Outcome rejection, boolean mayDefer) {
+        return runner.reject(operation, rejection, mayDefer);
+    }
+
     /** A view of the changes of the current operation. */
     public List<Change> ownChanges() {
         return keys.writes().ownChanges();

@@ -6,7 +6,6 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.EffectsCodec;
-import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.MeteredRows;
@@ -14,7 +13,6 @@ import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
-import io.aitta.proto.record.v1.RequestWindows;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.record.v1.Wait;
@@ -168,9 +166,9 @@ public final class Evaluator {
     private final WaiterService waiterService;
     private final PartitionLocks locks;
     private final PartitionLoad load;
+    private final RequestRetention requestIds;
 
     private LogTail tail;
-    private RequestWindows requestWindows;
     private Optional<String> growthRejection = Optional.empty();
 
     private LongPredicate isFirstSplitWithdrawn = epoch -> false;
@@ -186,7 +184,8 @@ public final class Evaluator {
         this.settings = settings;
         var heap = settings.heap();
         tail = LogTail.of(applied, settings.recoveryEpoch());
-        requestWindows = applied.getRequestWindows();
+        requestIds = new RequestRetention(
+                applied.getRequestWindows(), settings.timeLimit().clock());
         clock = new LogClock(applied.getTimestampMillis());
         removals = settings.removals().begin(tail.revision());
         pending = new PendingEntries(heap.pool(HeapShare.UNCOMMITTED));
@@ -235,7 +234,7 @@ public final class Evaluator {
      */
     public Result evaluate(List<Request> requests, long nowMillis, long maxBytes, int maxOperations) {
         advanceTime(nowMillis);
-        sessions.evictUnused(clock.millis());
+        sessions.evictUnused(clock.millis(), settings.timeLimit().clock().getAsLong());
         var entry = beginEntry(new EntryBuilder.Capacity(maxBytes, maxOperations));
         try {
             return fill(entry, requests);
@@ -287,7 +286,7 @@ public final class Evaluator {
         var keys = WriteView.ofEntry(
                 rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
         keys.respect(locks.locked());
-        keys.continueRequests(requestWindows);
+        keys.continueRequests(requestIds);
         keys.withdrawFirstSplits(isFirstSplitWithdrawn);
         var runner = new OperationRunner(
                 settings.commands(),
@@ -329,7 +328,7 @@ public final class Evaluator {
     /** Completes an entry, which becomes pending, and returns its data. */
     private byte[] finish(EntryBuilder entry) {
         tail = entry.build(sessions, clock.millis()).tail();
-        requestWindows = RequestRows.after(requestWindows, entry.effects());
+        requestIds.onEntry(entry.effects());
         expiryDebt.incur(entry.changes());
         var added = entry.toPending();
         pending.add(added);

@@ -18,6 +18,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the operations of one entry, each completely or not at all, and turns their exceptions into an
@@ -63,12 +64,25 @@ final class OperationRunner {
 
     /** @param mayDefer whether to delay the operation instead of waiting for a slow disk */
     Execution run(Operation operation, boolean mayDefer) {
+        return run(operation, null, mayDefer);
+    }
+
+    /**
+     * Runs an operation again, only to remember its rejection. It completes with the final outcome, which the caller must keep
+     * like that of any operation. If the request id has an outcome already, that one wins.
+     */
+    Execution reject(Operation operation, Outcome rejection, boolean mayDefer) {
+        return run(operation, FinalRejections.mark(rejection), mayDefer);
+    }
+
+    /** @param rejection null to execute the operation */
+    private Execution run(Operation operation, @Nullable Outcome rejection, boolean mayDefer) {
         checkNoneIsOpen();
         keys.begin(Operations.maxBytes(operation));
         if (!mayDefer && deferral.isDiskSlow()) {
             keys.rows().countDiskTime();
         }
-        var execution = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
+        var execution = mayDefer ? attemptWithoutWaiting(operation, rejection) : attempt(operation, rejection);
         if (!(execution instanceof Execution.Completed)) {
             keys.rollBack();
         }
@@ -85,9 +99,9 @@ final class OperationRunner {
         return bugs;
     }
 
-    private Execution attemptWithoutWaiting(Operation operation) {
+    private Execution attemptWithoutWaiting(Operation operation, @Nullable Outcome rejection) {
         try {
-            var execution = deferral.withoutWaiting(() -> attempt(operation));
+            var execution = deferral.withoutWaiting(() -> attempt(operation, rejection));
             return execution instanceof Execution.Completed
                             && deferral.slowsDown(keys.writes().ownChanges())
                     ? Delayed.COLD_ROWS
@@ -97,19 +111,21 @@ final class OperationRunner {
         }
     }
 
-    private Execution attempt(Operation operation) {
+    private Execution attempt(Operation operation, @Nullable Outcome rejection) {
         var watch = keys.rows().watch();
-        if (!watch.tryBegin(operation)) {
+        if (rejection == null && !watch.tryBegin(operation)) {
             return failed(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED);
         }
         try {
-            var outcome = outcomeOf(operation);
+            var outcome = outcomeOf(operation, rejection);
             var level = seal.get();
             if (level != SealLevel.SEAL_LEVEL_NONE
                     && Seals.rejects(level, keys.writes().ownChanges())) {
                 return new Execution.Failed(Seals.rejection(level));
             }
-            return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Completed(outcome);
+            return outcome.hasRejected() && rejection == null
+                    ? new Execution.Failed(outcome)
+                    : new Execution.Completed(outcome);
         } catch (Rejected rejected) {
             // If the table is sealed against reads, hide an error such as WRONG_TYPE, which would reveal outdated
             // content.
@@ -131,26 +147,28 @@ final class OperationRunner {
             bugs.add(bug);
             return failed(ErrorReason.INTERNAL, "the operation failed and had no effect: " + bug);
         } finally {
-            watch.end();
+            if (rejection == null) {
+                watch.end();
+            }
         }
     }
 
-    private Outcome outcomeOf(Operation operation) throws Rejected {
+    private Outcome outcomeOf(Operation operation, @Nullable Outcome rejection) throws Rejected {
         if (!operation.hasRequestId()) {
-            return execute(operation);
+            return execute(operation, rejection);
         }
         var request = new RememberedRequests(operation, commands, keys);
         var known = request.find();
         if (known.isPresent()) {
             return known.get();
         }
-        var outcome = execute(operation);
+        var outcome = execute(operation, rejection);
         request.remember(outcome);
         return outcome;
     }
 
-    private Outcome execute(Operation operation) throws Rejected {
-        if (rejectsGrowth && Operations.adds(operation, commands)) {
+    private Outcome execute(Operation operation, @Nullable Outcome rejection) throws Rejected {
+        if (rejection == null && rejectsGrowth && Operations.adds(operation, commands)) {
             keys.requireDiskSpace();
         }
         var locked = keys.rows().locked();
@@ -158,6 +176,9 @@ final class OperationRunner {
             // A script need not touch its declared keys. But the coordinator may be running an earlier attempt of this
             // very operation, whose outcome is not in the write session until the first key is released.
             throw new KeyLocked();
+        }
+        if (rejection != null) {
+            return rejection;
         }
         var outcome = outcomes.clear();
         keys.run(operation, commands, outcome);

@@ -45,9 +45,9 @@ final class RememberedRequests {
     }
 
     /**
-     * The outcome of an earlier attempt; empty if the operation must run.
+     * The outcome of an earlier attempt, or the rejection of an id that belongs to another request; empty if the operation must run.
      *
-     * @throws Rejected if the id belongs to another request
+     * @throws Rejected if only some buckets have the outcome
      */
     Optional<Outcome> find() throws Rejected {
         if (keys.rows().locked().contains(firstKey)) {
@@ -64,9 +64,9 @@ final class RememberedRequests {
         if (found.isEmpty()) {
             return Optional.empty();
         } else if (found.get().getFingerprint() != operation.getRequestId().getFingerprint()) {
-            throw new Rejected(
+            return Optional.of(FinalRejections.mark(Rejected.outcome(
                     ErrorReason.REQUEST_ID_REUSED,
-                    "the request id was used for another request; every write needs an id of its own");
+                    "the request id was used for another request; every write needs an id of its own")));
         } else if (!isComplete) {
             throw new Rejected(
                     ErrorReason.REQUEST_ID_REUSED,
@@ -77,11 +77,14 @@ final class RememberedRequests {
     }
 
     private Optional<byte[]> rowIn(int bucket) {
-        int window = RequestRows.windowOf(keys.clockMillis());
-        // Read both rows in any case, so that one trial finds all rows that the operation needs.
-        byte[] current = keys.rows().get(rowKey(bucket, window));
-        byte[] previous = keys.rows().get(rowKey(bucket, window - 1));
-        return Optional.ofNullable(current != null ? current : previous);
+        int byClock = RequestRows.windowOf(keys.clockMillis());
+        byte[] found = null;
+        // Read all rows in any case, so that one trial finds all rows that the operation needs.
+        for (int window : new int[] {byClock - 1, byClock, RequestRows.FIRST_WINDOW, RequestRows.SECOND_WINDOW}) {
+            byte[] row = keys.requests().mayHaveRowsIn(window) ? keys.rows().get(rowKey(bucket, window)) : null;
+            found = row != null ? row : found;
+        }
+        return Optional.ofNullable(found);
     }
 
     /** Reads the rows that {@link #find} needs, for a {@link Trial}, whose rows may be invented. */
@@ -98,7 +101,9 @@ final class RememberedRequests {
                 .setOutcome(outcome.toByteString())
                 .build()
                 .toByteString();
-        int window = RequestRows.windowOf(keys.clockMillis());
+        int window = operation.getRequestId().getAlternates()
+                ? keys.requests().current()
+                : RequestRows.windowOf(keys.clockMillis());
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
             keys.putRequest(
                     firstKey,

@@ -165,6 +165,10 @@ final class RequestEvaluator {
             }
         }
         var execution = executeAfterPreempted(operation, mayDefer);
+        if (execution instanceof Execution.Failed failed
+                && FinalRejections.mustRemember(operation, failed.rejection())) {
+            execution = entry.reject(operation, failed.rejection(), false);
+        }
         if (!(execution instanceof Execution.Completed ran)) {
             return entry.answerUnsuccessful(execution);
         }
@@ -200,6 +204,6 @@ final class RequestEvaluator {
         if (operation.hasSession()) {
             retries.remember(operation.getSession(), keysChecksum, outcome, entry.timestampMillis());
         }
-        return new Verdict.Answered(outcome, operation.hasSession());
+        return new Verdict.Answered(outcome, operation.hasSession() && !Operations.isRejection(outcome));
     }
 }

@@ -34,7 +34,7 @@ public final class SessionTable {
     /** How far a session's start time may be ahead of the timestamp of the batch that contains its operation. */
     public static final long MAX_AHEAD_MILLIS = 60_000;
 
-    /** A session expires after this long without a write, as measured by batch timestamps. */
+    /** A session expires after this long without a write, by the monotonic clock of one primary. */
     public static final long MAX_UNUSED_MILLIS = 24 * 3_600_000L;
 
     /** The maximum log entry overhead in bytes, per outcome and per session. */
@@ -80,6 +80,17 @@ public final class SessionTable {
     /** Never decreases, and is above the start time of every evicted session. */
     private long floorMillis;
 
+    /** The time of the last use of any session, in Unix milliseconds. It never goes back, so it orders the sessions by use. */
+    private long useMillis;
+
+    /** The monotonic clock and {@link #useMillis} at the first {@link #evictUnused}; null until then. */
+    private @Nullable Start start;
+
+    /** How far steps of the wall clock have moved {@link #useMillis} ahead of the monotonic clock since the {@link #start}. */
+    private long skippedMillis;
+
+    private record Start(long nanos, long millis) {}
+
     /**
      * Loads the sessions from a partition's rows. The caller must {@link #close} the table.
      *
@@ -90,6 +101,7 @@ public final class SessionTable {
         this.limits = limits;
         this.floorMillis = floorMillis;
         cache = new SessionCache(rows, slots, limits.sessions, pool);
+        cache.allByUse().forEach(session -> useMillis = Math.max(useMillis, session.lastUsedMillis()));
         cache.unloadIfMemoryIsShort(List.of());
     }
 
@@ -151,7 +163,7 @@ public final class SessionTable {
 
     /** Renews a session, and drops the outcomes that the stamp acknowledges. */
     void use(Session session, SessionStamp stamp, long timestampMillis) {
-        cache.use(session, stamp, timestampMillis);
+        cache.use(session, stamp, Math.max(useMillis, timestampMillis));
         changed.add(session);
     }
 
@@ -173,10 +185,23 @@ public final class SessionTable {
 
     // ---- eviction -----------------------------------------------------------------------------------------------
 
-    /** Evicts the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. */
-    public void evictUnused(long timestampMillis) {
-        for (Session idle; (idle = cache.idleFor(MAX_UNUSED_MILLIS, timestampMillis)) != null; ) {
-            evict(idle);
+    /**
+     * Advances the time, and evicts the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. Neither the time before this
+     * table was loaded nor a step of the wall clock counts.
+     *
+     * @param nanos a monotonic clock
+     */
+    public void evictUnused(long timestampMillis, long nanos) {
+        if (start == null) {
+            start = new Start(nanos, Math.max(useMillis, timestampMillis));
+        }
+        long elapsedMillis = (nanos - start.nanos) / 1_000_000;
+        skippedMillis = Math.max(skippedMillis, timestampMillis - start.millis - elapsedMillis);
+        useMillis = start.millis + elapsedMillis + skippedMillis;
+        if (elapsedMillis >= MAX_UNUSED_MILLIS) {
+            for (Session idle; (idle = cache.idleFor(MAX_UNUSED_MILLIS + skippedMillis, useMillis)) != null; ) {
+                evict(idle);
+            }
         }
     }
 

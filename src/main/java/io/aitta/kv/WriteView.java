@@ -35,7 +35,6 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
-import io.aitta.proto.record.v1.RequestWindows;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
@@ -98,11 +97,7 @@ final class WriteView extends KeySpace {
 
     private LongPredicate isFirstSplitWithdrawn = epoch -> false;
 
-    /** The windows that may have {@link RequestRows} before this entry. A coordinator does not know them. */
-    private RequestWindows requestWindows = RequestWindows.getDefaultInstance();
-
-    /** False only if there are no {@link RequestRows}. Deleting all keys then takes only one range tombstone. */
-    private boolean mayHoldRequests;
+    private RequestRetention requests = RequestRetention.unknown();
 
     private WriteView(
             MeteredRows rows,
@@ -121,7 +116,6 @@ final class WriteView extends KeySpace {
         this.lockedPartitions = lockedPartitions;
         writes = new WriteSet(before, history);
         mayHoldCollections = before.mayHoldCollections();
-        mayHoldRequests = lockedPartitions != null;
     }
 
     /**
@@ -452,7 +446,7 @@ final class WriteView extends KeySpace {
     public void deleteRange(KeySpan span) {
         long newestVersion = writes.hasWritten() ? version() : revision();
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
-        change.setKeepsRequests(mayHoldRequests && span.equals(KeySpan.ALL));
+        change.setKeepsRequests(requests.mayHaveRows() && span.equals(KeySpan.ALL));
         add(RangeDeletion.plan(change, slots(), rows()).setDropsAllFields(mayHoldCollections));
         noteRangeRemoval(change, newestVersion);
     }
@@ -491,25 +485,27 @@ final class WriteView extends KeySpace {
 
     // ---- request ids -------------------------------------------------------------------------------------------
 
-    void continueRequests(RequestWindows before) {
-        requestWindows = before;
-        mayHoldRequests = !RequestRows.isEmpty(before);
+    void continueRequests(RequestRetention ofPrimary) {
+        requests = ofPrimary;
+    }
+
+    RequestRetention requests() {
+        return requests;
     }
 
     /** Writes one of the {@link RequestRows}. This does not count as a write. */
     void putRequest(ByteString firstKey, SnapshotRow.Builder row) {
-        mayHoldRequests = true;
-        log(Change.newBuilder().setKey(firstKey).setRequest(row).build());
+        var change = Change.newBuilder().setKey(firstKey).setRequest(row).build();
+        requests.onWrite(change);
+        log(change);
     }
 
-    /** Deletes the windows of {@link RequestRows} in which no retry is looked up any more, if there are any. */
+    /** Deletes the windows of {@link RequestRows} that have been kept for long enough, if there are any. */
     void forgetOldRequests() {
-        if (RequestRows.dueMillis(requestWindows).orElse(Long.MAX_VALUE) <= clockMillis()
-                && !rows().locked().isAll()) {
-            log(Change.newBuilder()
-                    .setForgetsRequestsBefore(RequestRows.windowOf(clockMillis()) - 1)
-                    .setSlots(SlotRanges.encode(slots()))
-                    .build());
+        if (!rows().locked().isAll()) {
+            requests.dueDeletion()
+                    .ifPresent(change ->
+                            log(change.setSlots(SlotRanges.encode(slots())).build()));
         }
     }
 
@@ -529,10 +525,10 @@ final class WriteView extends KeySpace {
     void adopt(TurnWrites committed, List<Change> changes) {
         writes.raiseRevision(committed.getRevision());
         clock.raiseTo(committed.getTimestampMillis(), committed.getTimeMicros());
-        for (var change : changes) {
+        for (var ofTurn : changes) {
+            var change = ofTurn.hasRequest() ? adoptRequest(ofTurn) : ofTurn;
             writes.raiseRevision(change.getVersion());
             mayHoldCollections |= change.getFieldCount() > 0;
-            mayHoldRequests |= change.hasRequest();
             rows().writeCommitted(change, CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
             writes.addCommitted(change);
             switch (change.getKind()) {
@@ -542,6 +538,14 @@ final class WriteView extends KeySpace {
             }
         }
         forgetCachedRow();
+    }
+
+    /** A coordinator does not know which of the alternating windows is current. */
+    private Change adoptRequest(Change row) {
+        boolean alternates = RequestRows.windowIn(row.getRequest().getKey().toByteArray()) >= RequestRows.FIRST_WINDOW;
+        var own = alternates ? RequestRows.movedTo(requests.current(), row) : row;
+        requests.onWrite(own);
+        return own;
     }
 
     @Override

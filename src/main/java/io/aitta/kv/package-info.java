@@ -62,7 +62,7 @@
  *   <li>What a partition does with a lock request of its table's coordinator, and when the lock request yields: {@code PartitionLocks}.
  *   <li>What fits into a log entry: {@code EntryBuilder}; in which order, {@code RequestCursor}.
  *   <li>Which exceptions fail one request, and which stop the replica: {@code OperationRunner}.
- *   <li>Whether a write with a request id is a retry: {@code RememberedRequests}; for how long, {@code RequestRows}.
+ *   <li>Whether a write with a request id is a retry: {@code RememberedRequests}; for how long, {@code RequestRetention}.
  *   <li>Which write sessions a partition keeps: {@code SessionTable}; which are on the heap, {@code SessionCache}.
  * </ul>
  */

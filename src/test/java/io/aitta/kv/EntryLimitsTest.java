@@ -144,6 +144,7 @@ class EntryLimitsTest {
                 Commands.command("copy", key(3), key(1)),
                 Commands.command("copy", key(3), key(2))));
 
+        state.pass(2 * SessionTable.MAX_UNUSED_MILLIS);
         var outcome = state.apply(
                 2 * SessionTable.MAX_UNUSED_MILLIS,
                 Operations.encode(

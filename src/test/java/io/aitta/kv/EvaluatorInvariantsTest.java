@@ -105,7 +105,8 @@ class EvaluatorInvariantsTest {
         retries.remember(stamp(1, 0), 0, OUTCOME, 1);
         var session = sessions.find(stamp(1, 0).getClientId());
         long later = 1 + SessionTable.MAX_UNUSED_MILLIS;
-        sessions.evictUnused(later);
+        sessions.evictUnused(1, 0);
+        sessions.evictUnused(later, SessionTable.MAX_UNUSED_MILLIS * 1_000_000);
 
         assertBreaks(() -> sessions.use(session, stamp(2, 0), later), "after it was unloaded or forgotten");
     }

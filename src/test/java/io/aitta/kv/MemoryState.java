@@ -162,6 +162,11 @@ public final class MemoryState implements RowReader {
         });
     }
 
+    /** Advances the monotonic clock. */
+    void pass(long millis) {
+        nanos += millis * 1_000_000;
+    }
+
     private long nanos() {
         return nanos += tickNanos;
     }

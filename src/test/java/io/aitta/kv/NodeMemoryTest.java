@@ -8,6 +8,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -17,6 +18,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -99,13 +101,19 @@ class NodeMemoryTest {
     void unloadingSessionsChangesNoEntryAndNoOutcome() {
         var random = new Random(1);
         var stores = List.of(new MemoryPartition(5, 8 << 20), new MemoryPartition(5, 8 << 20));
-        var loaded = stores.get(0).evaluator().build();
-        var unloading =
-                stores.get(1).evaluator().chargedTo(new HeapBudget(share -> 0)).build();
+        var nanos = new AtomicLong();
+        var time = new TimeLimit(TimeLimit.DEFAULT_NANOS, nanos::get);
+        var loaded = stores.get(0).evaluator().timedBy(time).build();
+        var unloading = stores.get(1)
+                .evaluator()
+                .timedBy(time)
+                .chargedTo(new HeapBudget(share -> 0))
+                .build();
         var uncommitted = new ArrayDeque<byte[]>();
         long nowMillis = 1;
         for (int step = 0; step < 2_000; step++) {
             nowMillis += random.nextInt(10) == 0 ? SessionTable.MAX_UNUSED_MILLIS / 2 : 1;
+            nanos.set(nowMillis * 1_000_000);
             var stamp = SessionStamp.newBuilder()
                     .setClientId(ByteString.copyFromUtf8("c".repeat(1 + random.nextInt(8))))
                     .setStartedMillis(random.nextInt(4) == 0 ? 0 : nowMillis)

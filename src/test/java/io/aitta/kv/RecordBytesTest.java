@@ -147,12 +147,12 @@ class RecordBytesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.REQUESTS_RECORD_VERSION + 1})
+    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.WINDOWS_RECORD_VERSION + 1})
     void anEntryOfAnotherVersionIsNotApplied(int version) {
         var entry = Effects.newBuilder().setRecordVersion(version).build().toByteArray();
 
         assertThatThrownBy(() -> EffectsCodec.decode(entry))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("a log entry has record version " + version + "; this release reads versions 7 to 11");
+                .hasMessage("a log entry has record version " + version + "; this release reads versions 7 to 12");
     }
 }

@@ -97,7 +97,12 @@ final class ReferenceModel {
             return responded.get(stamp);
         }
         var outcome = outcomeOf(operation);
-        if (operation.hasSession() && !outcome.hasRejected()) {
+        if (operation.hasSession()) {
+            if (outcome.hasRejected()) {
+                outcome = outcome.toBuilder()
+                        .setRejected(outcome.getRejected().toBuilder().setIsFinal(true))
+                        .build();
+            }
             responded.put(stamp, outcome);
         }
         return outcome;

@@ -4,92 +4,139 @@ import static io.aitta.kv.rows.RequestRows.WINDOW_MILLIS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RequestId;
+import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class RememberedRequestsTest {
     private static final long LAST_MILLI = 3_000_000 * WINDOW_MILLIS - 1;
 
     private final MemoryState state = new MemoryState();
-    private Optional<String> diskFull = Optional.empty();
-    private Effects lastEntry;
 
     @Test
-    void anIdIsRememberedForAWholeWindowEvenIfItIsWrittenAtTheEndOfOne() throws Exception {
-        byte[] increment = withId(1, Commands.write("incr", "n"));
-        run(increment, LAST_MILLI);
-        run(Operations.removeExpired(10), LAST_MILLI + WINDOW_MILLIS);
+    void noClockAndNoFailoverShortensTheMemoryAndAllRowsGoInTheEnd() {
+        var random = new Random(1);
+        var writtenAt = new ArrayList<Long>();
+        long elapsed = 0;
+        for (int step = 0; step < 400; step++) {
+            long wall = LAST_MILLI + elapsed + random.nextInt(-3, 4) * 3_600_000L;
+            int fresh = writtenAt.size();
+            writtenAt.add(elapsed);
+            state.apply(wall, Operations.removeExpired(10), increment(fresh, true));
+            for (int id = fresh; id >= 0 && elapsed - writtenAt.get(id) < WINDOW_MILLIS; id--) {
+                assertThat(run(increment(id, true), wall).getRedis().getInteger())
+                        .isEqualTo(id + 1);
+            }
+            if (step < 300 && random.nextInt(15) == 0) {
+                state.reload();
+            }
+            state.pass(WINDOW_MILLIS / 10);
+            elapsed += WINDOW_MILLIS / 10;
+        }
+        assertThat(requestRows()).as("those of two periods").isBetween(10L, 21L);
 
-        assertThat(run(increment, LAST_MILLI + WINDOW_MILLIS).getRedis().getInteger())
-                .isEqualTo(1);
-        assertThat(run(increment, LAST_MILLI + WINDOW_MILLIS + 1).getRedis().getInteger())
-                .isEqualTo(2);
-    }
-
-    @Test
-    void oldWindowsAreRemovedWhenTheyAreDueAndNewerOnesStay() throws Exception {
-        run(withId(1, Commands.write("incr", "a")), LAST_MILLI);
-        run(withId(2, Commands.write("incr", "b")), LAST_MILLI + 1);
-        long due = RequestRows.dueMillis(state.applied.getRequestWindows()).orElseThrow();
-        assertThat(due).isEqualTo(LAST_MILLI + WINDOW_MILLIS + 1);
-
-        run(Operations.removeExpired(10), due);
-        assertThat(requestRows()).isEqualTo(1);
-        run(Operations.removeExpired(10), due + WINDOW_MILLIS);
+        endPeriod();
+        endPeriod();
         assertThat(requestRows()).isZero();
         assertThat(state.applied.hasRequestWindows()).isFalse();
     }
 
     @Test
-    void aFullDiskDoesNotHideTheFirstOutcome() throws Exception {
-        byte[] increment = withId(1, Commands.write("incr", "n"));
+    void theRowsOfClusterVersion6AreFoundAfterTheUpgradeAndThenDeleted() {
+        run(increment(1, false), LAST_MILLI);
+        run(increment(2, true), LAST_MILLI);
+        assertThat(run(increment(1, true), LAST_MILLI + WINDOW_MILLIS)
+                        .getRedis()
+                        .getInteger())
+                .isEqualTo(1);
+        assertThat(run(increment(2, false), LAST_MILLI).getRedis().getInteger()).isEqualTo(2);
+
+        endPeriod();
+        assertThat(requestRows()).isEqualTo(1);
+    }
+
+    @Test
+    void aRejectionIsRememberedButNotOneThatAsksForARetry() {
+        var key = ByteString.copyFromUtf8("n");
+        var stamp = SessionStamp.newBuilder().setClientId(key).setSequence(1).build();
+        var attempts = List.of(
+                withId(1, true, TestOperations.increment(key, 1, 0, null)), TestOperations.increment(key, 1, 0, stamp));
+        state.diskFull = Optional.of("the disk is full");
+        assertThat(state.apply(1, attempts))
+                .allMatch(outcome ->
+                        outcome.hasRejected() && !outcome.getRejected().getIsFinal());
+        state.diskFull = Optional.empty();
+        state.apply(1, Operations.set(key, key, null));
+        var rejections = state.apply(1, attempts);
+        state.apply(1, Operations.delete(key, null));
+        state.reload();
+
+        assertThat(rejections)
+                .extracting(outcome -> outcome.getRejected().getReason())
+                .containsOnly(ErrorReason.NOT_A_NUMBER);
+        assertThat(state.apply(1, attempts)).isEqualTo(rejections).allMatch(outcome -> outcome.getRejected()
+                .getIsFinal());
+        assertThat(state.read("n")).isEmpty();
+    }
+
+    @Test
+    void aFullDiskDoesNotHideTheFirstOutcome() {
+        byte[] increment = increment(1, false);
         run(increment, LAST_MILLI);
-        diskFull = Optional.of("the disk is full");
+        state.diskFull = Optional.of("the disk is full");
 
         assertThat(run(increment, LAST_MILLI).getRedis().getInteger()).isEqualTo(1);
-        assertThat(run(withId(2, Commands.write("incr", "n")), LAST_MILLI)
-                        .getRejected()
-                        .getReason())
+        assertThat(run(increment(2, false), LAST_MILLI).getRejected().getReason())
                 .isEqualTo(ErrorReason.DISK_FULL);
     }
 
     @Test
-    void entriesWithoutIdsStayReadableForTheLastRelease() throws Exception {
+    void entriesWithoutIdsStayReadableForTheLastRelease() {
         run(Operations.deleteRange(KeySpan.ALL, null), LAST_MILLI);
-        assertThat(lastEntry.getRecordVersion()).isEqualTo(EffectsCodec.RECORD_VERSION);
-        assertThat(lastEntry.getChanges(0).getKeepsRequests()).isFalse();
+        assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.RECORD_VERSION);
+        assertThat(lastEntry().getChanges(0).getKeepsRequests()).isFalse();
 
-        run(withId(1, Commands.write("incr", "n")), LAST_MILLI);
-        assertThat(lastEntry.getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
+        run(increment(1, false), LAST_MILLI);
+        assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
+        run(increment(2, false), LAST_MILLI - 2 * WINDOW_MILLIS);
+        endPeriod();
+        assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
     }
 
-    private static byte[] withId(int id, byte[] operation) {
-        var hash = ByteString.copyFromUtf8(Integer.toString(id).repeat(RequestRows.HASH_BYTES));
+    private static byte[] increment(int id, boolean alternates) {
+        return withId(id, alternates, Commands.write("incr", "n"));
+    }
+
+    private static byte[] withId(int id, boolean alternates, byte[] operation) {
+        var hash = ByteString.copyFromUtf8("%016d".formatted(id));
         return Operations.with(
                 operation,
-                Operation.newBuilder().setRequestId(RequestId.newBuilder().setHash(hash)));
+                Operation.newBuilder()
+                        .setRequestId(RequestId.newBuilder().setHash(hash).setAlternates(alternates)));
     }
 
-    /** Each operation has a new primary. */
-    private Outcome run(byte[] operation, long nowMillis) throws InvalidProtocolBufferException {
-        var evaluator = new EvaluatorBuilder(state, state.applied.build()).build();
-        evaluator.rejectGrowth(diskFull);
-        var result = evaluator.evaluate(List.of(operation), nowMillis, SizeLimits.BATCH);
-        lastEntry = EffectsCodec.decode(result.entry());
-        state.write(lastEntry);
-        return Outcome.parseFrom(result.outcomes().get(0));
+    private Outcome run(byte[] operation, long nowMillis) {
+        return state.apply(nowMillis, operation).get(0);
+    }
+
+    private void endPeriod() {
+        state.pass(WINDOW_MILLIS);
+        run(Operations.removeExpired(10), LAST_MILLI);
+    }
+
+    private Effects lastEntry() {
+        return EffectsCodec.decode(state.entries.get(0));
     }
 
     private long requestRows() {

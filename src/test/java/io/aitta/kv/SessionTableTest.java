@@ -177,10 +177,13 @@ class SessionTableTest {
     @Test
     void aSessionUnusedForADayIsForgottenByTheNextBatchOfAnyKind() {
         state.apply(1000, set("k", "1", started("old", 1, 100)));
+        state.pass(1);
         state.apply(1001, set("k", "2", started("young", 1, 50)));
         long aDayLater = 1000 + SessionTable.MAX_UNUSED_MILLIS;
+        state.pass(SessionTable.MAX_UNUSED_MILLIS - 2);
         state.apply(aDayLater - 1, Operations.delete(bytes("j"), null));
         assertThat(state.sessionRows()).hasSize(2);
+        state.pass(1);
         state.apply(aDayLater, Operations.delete(bytes("j"), null));
         assertThat(state.sessionRows()).containsOnlyKeys(bytes("young"));
         assertThat(state.sessionFloorMillis).isEqualTo(101);
@@ -194,6 +197,26 @@ class SessionTableTest {
                 .isEqualTo(2);
         state.apply(aDayLater + 2, Operations.delete(bytes("j"), null));
         assertThat(state.sessionRows()).containsOnlyKeys(bytes("young"));
+    }
+
+    @Test
+    void noStepOfTheClockAndNoFailoverShortensASession() {
+        long day = SessionTable.MAX_UNUSED_MILLIS;
+        byte[] write = set("k", "1", started("c", 1, 5 * day));
+        var first = state.apply(5 * day, write);
+        for (long wall : List.of(9 * day, day, 20 * day)) {
+            state.pass(day - 1);
+            assertThat(state.apply(wall, write)).isEqualTo(first);
+        }
+        state.pass(day - 1);
+        state.reload();
+        state.apply(30 * day, Operations.delete(bytes("j"), null));
+        state.pass(day - 1);
+        state.apply(31 * day - 1, Operations.delete(bytes("j"), null));
+        assertThat(state.sessionRows()).hasSize(1);
+        state.pass(1);
+        state.apply(31 * day, Operations.delete(bytes("j"), null));
+        assertThat(state.sessionRows()).isEmpty();
     }
 
     @Test

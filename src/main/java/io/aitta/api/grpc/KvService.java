@@ -107,7 +107,7 @@ record KvService(
         var writes = new WriteService(partitions, routing, validator);
         var batches = new BatchService(partitions, routing, validator, clock, commands);
         var scans = new ScanService(partitions, routing, limits, collections);
-        var ranges = new RangeService(partitions, routing, validator);
+        var ranges = new RangeService(partitions, routing, validator, commands);
         var watches = new WatchService(changes, routing, validator, collections);
         return call -> new KvService(
                 partitions, routing, reads, writes, batches, commands, scans, ranges, watches, clock, call);

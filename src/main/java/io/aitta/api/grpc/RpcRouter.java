@@ -1,5 +1,6 @@
 package io.aitta.api.grpc;
 
+import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import com.google.protobuf.Message;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
@@ -125,6 +126,9 @@ final class RpcRouter {
             String message = "there is no method " + OutsideText.name(path) + " here; server reflection lists all";
             return reject(request, errorResponse(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
         }
+        if (request.getHeader("grpc-previous-rpc-attempts").isPresent() && mayChange(rpc)) {
+            context.markAsRetriedChange();
+        }
         GrpcAuthorizer.CallerPermissions rights;
         Call call;
         AdmissionControl.Ticket ticket;
@@ -150,6 +154,12 @@ final class RpcRouter {
                         rights,
                         call.chargedTo(stream.account().reserve()))
                 .whenComplete((result, failure) -> ticket.close());
+    }
+
+    private static boolean mayChange(Rpc rpc) {
+        return !rpc.method.isServerStreaming()
+                && !rpc.permission.isOpen()
+                && rpc.method.getOptions().getIdempotencyLevel() != IdempotencyLevel.NO_SIDE_EFFECTS;
     }
 
     private static RequestContext newContext(RequestMetrics.Operation operation, HttpRequest request) {
@@ -389,7 +399,7 @@ final class RpcRouter {
     private ApiException recordFailure(RequestContext context, Throwable failure) {
         var error = ApiException.of(failure);
         recorder.failed(context, error);
-        return error.ofRequest(context.requestId());
+        return (context.isRetriedChange() ? error.afterEarlierAttempt() : error).ofRequest(context.requestId());
     }
 
     private static Trailers trailers(ApiException error) {

@@ -202,6 +202,13 @@ final class ApiServer {
     private CompletionStage<Responded> handleJson(Found found, HttpRequest request) {
         Duration timeout = timeout(request);
         requireJson(request);
+        if (found.route.method() != ApiRoute.Method.GET
+                && request.getHeader(KeyCodec.IDEMPOTENCY_KEY.name()).isPresent()) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_REQUEST_ID,
+                    KeyCodec.IDEMPOTENCY_KEY.name(),
+                    "only writes of keys and transactions remember an Idempotency-Key; send this request without it");
+        }
         return bodies.read(request, MAX_BODY_BYTES, timeout, BODY_TOO_LARGE)
                 .thenApply(body ->
                         RequestReader.read(found.route, found.texts(), parameters(request), body.toStringUtf8()))

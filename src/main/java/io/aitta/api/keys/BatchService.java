@@ -178,7 +178,11 @@ public record BatchService(
 
     /** The outcome of one write. It is empty for a FAST write, which is acknowledged before it is committed. */
     private static Outcome outcome(WriteReply reply, Call call) {
-        return PartitionRequest.outcome(reply, Outcome.getDefaultInstance(), call);
+        try {
+            return PartitionRequest.outcome(reply, Outcome.getDefaultInstance(), call);
+        } catch (ApiException error) {
+            throw call.context().isRetriedChange() ? error.afterEarlierAttempt() : error;
+        }
     }
 
     /**

@@ -26,13 +26,15 @@ import java.io.UncheckedIOException;
 public final class IdempotencyKey {
     private static final String FIELD = "header.request_id";
     private static final int MAX_BYTES = 128;
-    private static final IdempotencyKey NONE = new IdempotencyKey("", "", 0);
+    private static final IdempotencyKey NONE = new IdempotencyKey("", "", 0, false);
 
     private final String user;
     private final String id;
     private final long fingerprint;
+    private final boolean alternates;
 
-    private IdempotencyKey(String user, String id, long fingerprint) {
+    private IdempotencyKey(String user, String id, long fingerprint, boolean alternates) {
+        this.alternates = alternates;
         this.user = user;
         this.id = id;
         this.fingerprint = fingerprint;
@@ -41,25 +43,36 @@ public final class IdempotencyKey {
     /**
      * The key of a request. If the header has no id, the key adds nothing to operations.
      *
-     * @throws ApiException if the id is too long, or the cluster's version does not have request ids yet
+     * @throws ApiException if the id is too long, or the cluster's version does not have request ids yet, or if gRPC has retried a write
+     *     whose attempts cannot be recognized
      */
     public static IdempotencyKey of(Message request, RequestHeader header, TableRoutes table, Call call) {
         String id = header.getRequestId();
-        if (id.isEmpty()) {
+        if (id.isEmpty() && !header.hasSession() && call.context().isRetriedChange()) {
+            throw ApiException.outcomeUnknown(
+                    "gRPC has retried a write without a request id, whose earlier attempt may have been applied; set "
+                            + FIELD + " to a random UUID in every write",
+                    false);
+        } else if (id.isEmpty()) {
             return NONE;
         }
         int bytes = id.getBytes(UTF_8).length;
         if (bytes > MAX_BYTES) {
             throw ApiException.inField(
-                    ErrorReason.BAD_REQUEST_ID,
-                    FIELD,
-                    "a request id has at most " + MAX_BYTES + " bytes, not " + bytes + "; use a random UUID");
+                            ErrorReason.BAD_REQUEST_ID,
+                            FIELD,
+                            "a request id has at most " + MAX_BYTES + " bytes, not " + bytes + "; use a random UUID")
+                    .asFinal();
         }
         if (!Feature.REQUEST_IDS.isEnabledAt(table.clusterVersion())) {
             throw ApiException.inField(
                     ErrorReason.UPGRADE_NOT_FINALIZED, FIELD, Feature.REQUEST_IDS.notEnabled("a request id"));
         }
-        return new IdempotencyKey(call.context().user(), id, fingerprintOf(request));
+        return new IdempotencyKey(
+                call.context().user(),
+                id,
+                fingerprintOf(request),
+                Feature.ALTERNATING_REQUEST_WINDOWS.isEnabledAt(table.clusterVersion()));
     }
 
     /** The header is left out, because a retry may have a newer epoch. */
@@ -103,6 +116,7 @@ public final class IdempotencyKey {
         return RequestId.newBuilder()
                 .setHash(ByteString.copyFrom(hash, 0, RequestRows.HASH_BYTES))
                 .setFingerprint(fingerprint)
+                .setAlternates(alternates)
                 .build();
     }
 }

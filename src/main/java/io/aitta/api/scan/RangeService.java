@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -18,7 +19,9 @@ import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.CountResponse;
 import io.aitta.proto.v1.DeleteRangeRequest;
@@ -31,11 +34,13 @@ import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** Removes or counts the keys of a range, in all partitions that may have some. */
-public record RangeService(PartitionAccess partitions, Routing routing, RequestValidator checks) {
+public record RangeService(
+        PartitionAccess partitions, Routing routing, RequestValidator checks, CommandService commands) {
     private static final String AGAIN = "send the same request again to do the rest";
 
     public CompletionStage<DeleteRangeResponse> deleteRange(DeleteRangeRequest request, Call call) {
@@ -46,8 +51,10 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         ResolvedRange part = ResolvedRange.of(request.getRange(), table, checks.limits());
         if (part.tag() != null) {
             var reader = new SlotReader(partitions, routing, table, ReadFreshness.at(ReadLevel.STRONG));
-            return new TaggedKeys(reader, part, call)
-                    .remove(partitions, checks.acknowledgement(request.getHeader()))
+            var keys = new TaggedKeys(reader, part, call);
+            var acknowledgement = checks.acknowledgement(request.getHeader());
+            return newestVersionToRemove(request, table, keys, call)
+                    .thenCompose(version -> keys.remove(partitions, acknowledgement, version))
                     .thenApply(positions -> DeleteRangeResponse.newBuilder()
                             .setHeader(routing.now().header(positions))
                             .build());
@@ -55,6 +62,35 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         return remove(part.span(), table, request, request.getHeader(), call)
                 .thenApply(header ->
                         DeleteRangeResponse.newBuilder().setHeader(header).build());
+    }
+
+    /**
+     * The keys with a hash tag are removed by many operations, and a retry must finish that without removing keys that were written
+     * since. So the request id or the write session remembers one operation, which reads the partition's revision, and each attempt
+     * removes only the keys up to that version.
+     */
+    private CompletionStage<Long> newestVersionToRemove(
+            DeleteRangeRequest request, TableRoutes table, TaggedKeys keys, Call call) {
+        var header = request.getHeader();
+        var id = IdempotencyKey.of(request, header, table, call);
+        if (header.getRequestId().isEmpty() && !header.hasSession()) {
+            return CompletableFuture.completedFuture(Long.MAX_VALUE);
+        }
+        var key = keys.shortestKey();
+        var query = RedisRequest.newBuilder()
+                .addCommands(commands.commandForRevision(key))
+                .setTable(table.redisSettings(checks.limits()));
+        byte[] operation = Operations.encode(
+                id.addTo(Operation.newBuilder().setRedis(query), key), RequestValidator.stamp(header, 0));
+        var writes = call.inOrder(List.of(table.write(key, operation)));
+        return keys.awaitTransactions()
+                .thenCompose(applied ->
+                        partitions.writeAll(writes, PartitionAccess.Acknowledgement.QUORUM, call.deadlineNanos()))
+                .thenApply(done -> {
+                    var reply = PartitionRequest.outcome(done.get(0).reply(), Outcome.getDefaultInstance(), call)
+                            .getRedis();
+                    return reply.getElements(reply.getElementsCount() - 1).getInteger();
+                });
     }
 
     public CompletionStage<FlushResponse> flush(FlushRequest request, Call call) {
@@ -176,6 +212,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
      */
     private static void checkRemoved(List<Response> responses, TableRoutes table, Call call) {
         int failed = 0;
+        int finalRejections = 0;
         boolean isUnknown = false;
         ApiException worst = null;
         int worstPartition = 0;
@@ -185,6 +222,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
             } catch (RuntimeException rejected) {
                 ApiException error = ApiException.of(rejected);
                 failed++;
+                finalRejections += error.isFinal() ? 1 : 0;
                 isUnknown |= error.isOutcomeUnknown();
                 if (worst == null || severity(error) > severity(worst)) {
                     worst = error;
@@ -194,6 +232,10 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         }
         if (worst == null) {
             return;
+        }
+        if (worst.isFinal() && finalRejections < responses.size()) {
+            // An earlier attempt may have removed the keys of the other partitions.
+            worst = worst.with(Map.of());
         }
         String where = "partition " + worstPartition + " of table '" + table.name() + "': " + worst.message();
         throw failed == responses.size() && !isUnknown

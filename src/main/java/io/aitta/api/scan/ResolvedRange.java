@@ -102,7 +102,7 @@ record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, in
     }
 
     /** The shortest key that has this hash tag: the tag in braces. */
-    private static byte[] keyOf(ByteString tag) {
+    static byte[] keyOf(ByteString tag) {
         byte[] key = new byte[tag.size() + 2];
         key[0] = '{';
         tag.copyTo(key, 1);

@@ -2,6 +2,7 @@ package io.aitta.api.scan;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.RoutingTable;
@@ -55,14 +56,32 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
      * @return fails with an {@link ApiException} if the bucket cannot be read to its end
      */
     CompletionStage<Void> visit(boolean keysOnly, Function<List<Row>, CompletionStage<?>> visitor) {
-        var options = ScanRequest.newBuilder().setKeysOnly(keysOnly).build();
-        var scan = new TableScan(reader, part, options, Cursor.at(part.slots(), null), call.memory());
+        var scan = scan(keysOnly);
         return CompletableFuture.completedFuture(null)
                 .thenCompose(begin -> visitRest(scan, visitor))
                 .exceptionally(failure -> {
                     scan.releaseSnapshots();
                     throw retryable(ApiException.of(failure));
                 });
+    }
+
+    private TableScan scan(boolean keysOnly) {
+        var options = ScanRequest.newBuilder().setKeysOnly(keysOnly).build();
+        return new TableScan(reader, part, options, Cursor.at(part.slots(), null), call.memory());
+    }
+
+    ByteString shortestKey() {
+        return ByteString.copyFrom(ResolvedRange.keyOf(requireNonNull(part.tag())));
+    }
+
+    /**
+     * Completes when the partition has applied all acknowledged transactions across partitions that have written such keys, so
+     * that its revision covers their versions. A strong scan waits for their locks.
+     */
+    CompletionStage<?> awaitTransactions() {
+        var scan = scan(true);
+        scan.releaseSnapshots();
+        return scan.read(1, PAGE_BYTES, call.deadlineNanos());
     }
 
     private CompletionStage<Void> visitRest(TableScan scan, Function<List<Row>, CompletionStage<?>> visitor) {
@@ -100,13 +119,18 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
      * <p>The writes need no write session, because they are idempotent: a removal that arrives late finds another
      * version, or no key.
      *
+     * @param newestVersion keys with a higher version stay
      * @return the log indexes that were read or written; fails with an {@link ApiException}
      */
-    CompletionStage<List<Position>> remove(PartitionAccess partitions, Acknowledgement acknowledgement) {
+    CompletionStage<List<Position>> remove(
+            PartitionAccess partitions, Acknowledgement acknowledgement, long newestVersion) {
         var removal = new Removal();
         return visit(true, rows -> {
                     var writes = new ArrayList<Write>();
                     for (Row row : rows) {
+                        if (row.value().version() > newestVersion) {
+                            continue;
+                        }
                         var unchanged = Condition.newBuilder()
                                 .setVersion(row.value().version())
                                 .build();

@@ -131,7 +131,7 @@ public final class Coordinator {
         }
         linger.onBatch(nanos());
         clock.advanceToMicros(nowMicros);
-        sessions.evictUnused(clock.millis());
+        sessions.evictUnused(clock.millis(), settings.timeLimit().clock().getAsLong());
         var capacity = new EntryBuilder.Capacity(maxBytes, maxOperations);
         state = new Evaluating(
                 new Turn(requests, capacity, tail, clock, sessions, participants, settings, reconnaissance));

@@ -9,6 +9,7 @@ import io.aitta.kv.Delayed;
 import io.aitta.kv.EntryBuilder;
 import io.aitta.kv.EvaluatorSettings;
 import io.aitta.kv.Execution;
+import io.aitta.kv.FinalRejections;
 import io.aitta.kv.LogClock;
 import io.aitta.kv.LogTail;
 import io.aitta.kv.Seals;
@@ -185,8 +186,9 @@ final class TurnRunner {
         attempts.onMiss(rows.wantsLocks(), metered.earnedNanos());
         return rows.unavailable()
                 .map(this::goWithout)
-                .orElseGet(() ->
-                        attempts.nanosLeft(0) > 0 ? MISSED : entry.answer(attempts.timedOut(metered.earnedNanos())));
+                .orElseGet(() -> attempts.nanosLeft(0) > 0
+                        ? MISSED
+                        : reject(attempts.operation, attempts.timedOut(metered.earnedNanos())));
     }
 
     private Verdict run(Attempts attempts) {
@@ -210,14 +212,40 @@ final class TurnRunner {
                 return entry.answer(Seals.rejection(SealLevel.SEAL_LEVEL_ALL));
             }
             if (failed.rejection().getRejected().getReason() != ErrorReason.REQUEST_TOO_SLOW
+                    || failed.rejection().getRejected().getIsFinal()
                     || failed.rejection().getRejected().getMessage().equals(RequestWatch.QUARANTINED)) {
-                return entry.answer(failed.rejection());
+                return reject(operation, failed.rejection());
             }
             return attempts.onTimeout(reader.isWaiting())
                     ? MISSED
-                    : entry.answer(attempts.timedOut(metered.earnedNanos()));
+                    : reject(operation, attempts.timedOut(metered.earnedNanos()));
         }
         return execution instanceof Execution.Completed ran ? keep(operation, ran.outcome()) : (Delayed) execution;
+    }
+
+    /**
+     * Responds with a rejection, and remembers it if it is one of the {@link FinalRejections}. An operation can run out of time
+     * before the turn has the rows of its earlier attempts. Its rejection is then not final.
+     */
+    private Verdict reject(TurnOperation operation, Outcome rejection) {
+        if (!FinalRejections.mustRemember(operation.operation(), rejection) || !operation.need(rows)) {
+            return entry.answer(rejection);
+        }
+        var known = knownOutcome(operation);
+        if (!known.isEmpty()) {
+            return entry.answer(known.toByteArray());
+        }
+        metered.allow(new MeteredRows.Allowance(0, Long.MAX_VALUE));
+        var execution = entry.reject(operation.operation(), rejection, true);
+        if (execution instanceof Execution.Completed ran) {
+            return ran.outcome().hasRejected() ? keep(operation, ran.outcome()) : answerWithoutWrites(ran.outcome());
+        }
+        return entry.answer(execution instanceof Execution.Failed failed ? failed.rejection() : rejection);
+    }
+
+    private Verdict answerWithoutWrites(Outcome outcome) {
+        entry.rollBack();
+        return entry.answer(outcome);
     }
 
     private Execution execute(TurnOperation operation) {
@@ -279,13 +307,14 @@ final class TurnRunner {
             entry.rollBack();
             return MISSED;
         }
-        byte[] outcome =
-                result.toBuilder().addAllLockedAt(rows.lockedAt()).build().toByteArray();
+        byte[] outcome = result.hasRejected()
+                ? result.toByteArray()
+                : result.toBuilder().addAllLockedAt(rows.lockedAt()).build().toByteArray();
         var session = operation.session();
         var rejection = rejectionOf(operation, outcome);
         if (rejection != null) {
             entry.rollBack();
-            return entry.answer(rejection);
+            return reject(operation, rejection);
         }
         var keys = entry.ownChanges().stream()
                 .filter(change -> !change.hasRequest())

@@ -30,6 +30,9 @@ public final class EffectsCodec {
     /** The version of an entry that writes or deletes {@link RequestRows}. */
     public static final int REQUESTS_RECORD_VERSION = 11;
 
+    /** The version of an entry that deletes the later window of {@link RequestRows}. */
+    public static final int WINDOWS_RECORD_VERSION = 12;
+
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
@@ -54,7 +57,9 @@ public final class EffectsCodec {
 
     /** A replica that ignores {@code keeps_requests} has no such rows to keep, so that field needs no version. */
     private static int recordVersionOf(Change change) {
-        if (change.hasRequest() || change.getForgetsRequestsBefore() != 0) {
+        if (change.getForgetsRequestsAfter() != 0) {
+            return WINDOWS_RECORD_VERSION;
+        } else if (change.hasRequest() || change.getForgetsRequestsBefore() != 0) {
             return REQUESTS_RECORD_VERSION;
         } else if (change.getIsSuperseded()) {
             return LOAD_RECORD_VERSION;
@@ -77,10 +82,10 @@ public final class EffectsCodec {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
         }
-        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > REQUESTS_RECORD_VERSION) {
+        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > WINDOWS_RECORD_VERSION) {
             throw new IllegalArgumentException("a log entry has record version "
                     + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads versions "
-                    + RECORD_VERSION + " to " + REQUESTS_RECORD_VERSION);
+                    + RECORD_VERSION + " to " + WINDOWS_RECORD_VERSION);
         }
         return effects;
     }

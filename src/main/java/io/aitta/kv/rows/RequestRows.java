@@ -6,18 +6,22 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.EffectsOrBuilder;
 import io.aitta.proto.record.v1.RequestWindows;
 import java.nio.ByteBuffer;
-import java.util.OptionalLong;
 
 /**
  * The rows that remember the outcomes of writes with a request id: {@code bucket 6 window hash}. A row is in the bucket of its
  * request's first key, so splits, snapshots and merges move the row with that key.
  *
- * <p>Time is divided into <em>windows</em> of ten minutes. A row is written in the current window, and is looked up there and in
- * the previous one. So an id is remembered for 10 to 20 minutes. An older window is deleted with one range tombstone for each
- * bucket, which costs far less than an entry in the expiry index for each row. The apply state says which windows may have rows.
+ * <p>A <em>window</em> groups the rows that are deleted together, with one range tombstone for each bucket, which costs far less than
+ * an entry in the expiry index for each row. A primary writes to {@link #FIRST_WINDOW} and {@link #SECOND_WINDOW} in turn, and a retry is
+ * looked up in both. So finding a row takes no clock, and nothing that a split, a merge or a coordinator would have to pass on.
+ * The apply state says which windows may have rows.
+ *
+ * <p>Below cluster version 7, a row's window follows from the wall clock instead: see {@link #windowOf}.
  */
 public final class RequestRows {
     public static final long WINDOW_MILLIS = 600_000;
+    public static final int FIRST_WINDOW = Integer.MAX_VALUE - 2;
+    public static final int SECOND_WINDOW = FIRST_WINDOW + 1;
     public static final int HASH_BYTES = 16;
     /** The length of a row key. */
     public static final int KEY_BYTES = RowLayout.PREFIX_BYTES + Integer.BYTES + HASH_BYTES;
@@ -42,9 +46,21 @@ public final class RequestRows {
         return bytes.array();
     }
 
-    /** When the oldest window is no longer needed, in Unix milliseconds; empty if there are no rows. */
-    public static OptionalLong dueMillis(RequestWindows windows) {
-        return isEmpty(windows) ? OptionalLong.empty() : OptionalLong.of((windows.getOldest() + 1L) * WINDOW_MILLIS);
+    /** The same row in another window. */
+    public static Change movedTo(int window, Change change) {
+        byte[] key = change.getRequest().getKey().toByteArray();
+        ByteBuffer.wrap(key).putInt(RowLayout.PREFIX_BYTES, window);
+        return change.toBuilder()
+                .setRequest(change.getRequest().toBuilder().setKey(ByteString.copyFrom(key)))
+                .build();
+    }
+
+    public static boolean forgets(Change change) {
+        return change.getForgetsRequestsBefore() != 0 || change.getForgetsRequestsAfter() != 0;
+    }
+
+    public static boolean contains(RequestWindows windows, int window) {
+        return window >= windows.getOldest() && window <= windows.getNewest();
     }
 
     public static boolean isEmpty(RequestWindows windows) {
@@ -62,19 +78,23 @@ public final class RequestRows {
             if (change.hasRequest()) {
                 windows =
                         including(windows, windowIn(change.getRequest().getKey().toByteArray()));
-            } else if (change.getForgetsRequestsBefore() > windows.getNewest()) {
-                windows = RequestWindows.getDefaultInstance();
-            } else if (change.getForgetsRequestsBefore() > windows.getOldest()) {
-                windows = windows.toBuilder()
-                        .setOldest(change.getForgetsRequestsBefore())
-                        .build();
+            } else if (forgets(change)) {
+                int after = change.getForgetsRequestsAfter();
+                int oldest = Math.max(windows.getOldest(), change.getForgetsRequestsBefore());
+                int newest = after == 0 ? windows.getNewest() : Math.min(windows.getNewest(), after);
+                windows = oldest > newest
+                        ? RequestWindows.getDefaultInstance()
+                        : RequestWindows.newBuilder()
+                                .setOldest(oldest)
+                                .setNewest(newest)
+                                .build();
             }
         }
         return windows;
     }
 
-    static RequestWindows including(RequestWindows windows, int window) {
-        if (window >= windows.getOldest() && window <= windows.getNewest()) {
+    public static RequestWindows including(RequestWindows windows, int window) {
+        if (contains(windows, window)) {
             return windows;
         }
         return RequestWindows.newBuilder()
@@ -88,12 +108,19 @@ public final class RequestRows {
             rows.put(
                     change.getRequest().getKey().toByteArray(),
                     change.getRequest().getRow().toByteArray());
-        } else if (change.getForgetsRequestsBefore() != 0) {
+        } else if (forgets(change)) {
             SlotRange slots = SlotRanges.decode(change.getSlots());
             for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-                rows.deleteRange(
-                        RowLayout.start(bucket, RowLayout.REQUEST),
-                        key(bucket, change.getForgetsRequestsBefore(), ByteString.EMPTY));
+                if (change.getForgetsRequestsBefore() != 0) {
+                    rows.deleteRange(
+                            RowLayout.start(bucket, RowLayout.REQUEST),
+                            key(bucket, change.getForgetsRequestsBefore(), ByteString.EMPTY));
+                }
+                if (change.getForgetsRequestsAfter() != 0) {
+                    rows.deleteRange(
+                            key(bucket, change.getForgetsRequestsAfter() + 1, ByteString.EMPTY),
+                            key(bucket, SECOND_WINDOW + 1, ByteString.EMPTY));
+                }
             }
         }
     }

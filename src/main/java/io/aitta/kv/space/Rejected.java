@@ -57,10 +57,7 @@ public final class Rejected extends Exception {
         return outcome(reason, getMessage());
     }
 
-    /**
-     * The outcome of an operation that was not applied. A rejection changes nothing, so a write session never remembers
-     * it.
-     */
+    /** The outcome of an operation that was not applied. */
     public static Outcome outcome(ErrorReason reason, String message) {
         return Outcome.newBuilder()
                 .setRejected(RejectedOutcome.newBuilder().setReason(reason).setMessage(message))

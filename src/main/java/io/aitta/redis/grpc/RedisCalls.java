@@ -185,6 +185,11 @@ public record RedisCalls(
     }
 
     @Override
+    public RedisCommand commandForRevision(ByteString key) {
+        return DataCommands.find("watch").orElseThrow().with(List.of(key));
+    }
+
+    @Override
     public CompletionStage<ListScriptsResponse> listScripts(String cursor) {
         return scripts.list(cursor);
     }

@@ -9,7 +9,6 @@ import io.aitta.kv.Queries;
 import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.DecodedEntry;
-import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
@@ -385,10 +384,7 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        return withReadLock("read what expires next", () -> LongStream.concat(
-                        expiry.next(rows(), SlotRanges.of(applyState())).stream(),
-                        RequestRows.dueMillis(applyState().getRequestWindows()).stream())
-                .min());
+        return withReadLock("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState())));
     }
 
     @Override

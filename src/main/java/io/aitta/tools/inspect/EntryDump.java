@@ -3,6 +3,7 @@ package io.aitta.tools.inspect;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.Invariant;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -129,7 +130,7 @@ public record EntryDump(String partition, long row, long index, long term, Strin
     private static String describeHidden(Change change, String key) {
         if (change.hasRequest()) {
             return "remember the outcome of a request id for " + key;
-        } else if (change.getForgetsRequestsBefore() != 0) {
+        } else if (RequestRows.forgets(change)) {
             return "forget old request ids";
         }
         return change.hasFollowing()

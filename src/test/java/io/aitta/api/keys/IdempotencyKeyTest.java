@@ -24,6 +24,7 @@ import io.aitta.proto.v1.LoadMode;
 import io.aitta.proto.v1.MultiDeleteRequest;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.Session;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TransactionOperation;
@@ -46,6 +47,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -117,6 +119,79 @@ class IdempotencyKeyTest {
         assertThatThrownBy(() -> kv(ANN).increment(increment(table, "x".repeat(129), "n", 6)))
                 .hasMessageContaining("INVALID_ARGUMENT: a request id has at most 128 bytes");
         assertThat(valueOf(table, "n")).isEqualTo("5");
+    }
+
+    @Test
+    void aRejectionIsFinalInOnePartitionAndAtTheCoordinator() {
+        var table = table(4);
+        var session = Session.newBuilder()
+                .setClientId(copyFromUtf8("0123456789abcdef"))
+                .setStartedMillis(aitta.client().clusterTime().await().toEpochMilli());
+        var requests = new ArrayList<TransactionRequest>();
+        for (var keys : List.of(List.of("n"), List.of("a", "b", "c", "n"))) {
+            var request = incrementAll(table, "id", keys);
+            var inSession = RequestHeader.newBuilder().setSession(session.setSequence(keys.size()));
+            requests.addAll(
+                    List.of(request, request.toBuilder().setHeader(inSession).build()));
+        }
+        for (String value : List.of("no number", "100")) {
+            table.set("n", value).await();
+            for (var request : requests) {
+                assertThatThrownBy(() -> retried(() -> retrying(ANN).transaction(request)))
+                        .hasMessageContainingAll("FAILED_PRECONDITION", "no number");
+            }
+        }
+        assertThat(valueOf(table, "n")).isEqualTo("100");
+        assertThat(table.exists("a").await()).isFalse();
+    }
+
+    @Test
+    void aRetryByGrpcIsNotRejectedIfAnEarlierAttemptMayHaveBeenApplied() {
+        var table = table(1);
+        var request = increment(table, "id", "n", 1);
+        kv(ANN).increment(request);
+
+        assertThatThrownBy(() -> retrying("revoked").increment(request))
+                .hasMessageContainingAll("UNKNOWN: an earlier", "UNKNOWN_TOKEN");
+        assertThatThrownBy(() -> kv("revoked").increment(request)).hasMessageStartingWith("UNAUTHENTICATED");
+        assertThatThrownBy(() -> retrying(ANN).increment(increment(table, "", "n", 1)))
+                .hasMessageContainingAll("UNKNOWN", "without a request id");
+        assertThat(retrying(ANN)
+                        .execute(command(table, "", "STRLEN", "n"))
+                        .getReply()
+                        .getInteger())
+                .isEqualTo(1);
+        assertThat(retrying(ANN).increment(request).getValue()).isEqualTo(1);
+        assertThat(valueOf(table, "n")).isEqualTo("1");
+    }
+
+    @Test
+    void aRetriedRemovalByHashTagLeavesNewerKeysAlone() {
+        var table = table(4);
+        var session = Session.newBuilder()
+                .setClientId(copyFromUtf8("0123456789abcdef"))
+                .setSequence(1)
+                .setStartedMillis(aitta.client().clusterTime().await().toEpochMilli());
+        for (var header : List.of(
+                header("id"), RequestHeader.newBuilder().setSession(session).build())) {
+            var request = DeleteRangeRequest.newBuilder()
+                    .setHeader(header)
+                    .setTable(table.name())
+                    .setRange(KeyRange.newBuilder().setTag(copyFromUtf8("t")))
+                    .build();
+            table.execute("MSET", "a", "0", "b", "0", "c", "0", "old{t}", "0", "again{t}", "0")
+                    .await();
+            kv(ANN).deleteRange(request);
+            assertThat(table.execute("EXISTS", "old{t}", "again{t}", "new{t}")
+                            .await()
+                            .getInteger())
+                    .isZero();
+            table.execute("MSET", "again{t}", "1", "new{t}", "1").await();
+            kv(ANN).deleteRange(request);
+
+            assertThat(table.execute("EXISTS", "again{t}", "new{t}").await().getInteger())
+                    .isEqualTo(2);
+        }
     }
 
     @Test
@@ -217,6 +292,12 @@ class IdempotencyKeyTest {
         assertThat(http(table, "PUT", "keys/k", "put", "other")).isEqualTo(409);
         assertThat(http(table, "PUT", "keys/k", "\"\"", "other")).isEqualTo(400);
         assertThat(valueOf(table, "k")).isEqualTo("new");
+
+        table.set("n", "no number").await();
+        assertThat(http(table, "POST", "transaction", "rejected", body)).isEqualTo(409);
+        table.set("n", "5").await();
+        assertThat(http(table, "POST", "transaction", "rejected", body)).isEqualTo(409);
+        assertThat(http(table, "POST", "split", "admin", "{\"partitions\":2}")).isEqualTo(400);
     }
 
     private static int http(AittaTable table, String method, String path, String id, String body) throws Exception {
@@ -277,6 +358,13 @@ class IdempotencyKeyTest {
         return KvGrpc.newBlockingStub(channel)
                 .withDeadlineAfter(60, TimeUnit.SECONDS)
                 .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
+    }
+
+    /** Sends each call as gRPC sends its own retries. */
+    private static KvGrpc.KvBlockingStub retrying(String token) {
+        var headers = new Metadata();
+        headers.put(Metadata.Key.of("grpc-previous-rpc-attempts", Metadata.ASCII_STRING_MARSHALLER), "1");
+        return kv(token).withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
     }
 
     private static RequestHeader header(String id) {

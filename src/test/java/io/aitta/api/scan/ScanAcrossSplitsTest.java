@@ -88,7 +88,8 @@ class ScanAcrossSplitsTest {
     @RepeatedTest(8)
     void aCountHasEveryKeyOnce(RepetitionInfo seed) {
         var table = new Table(seed);
-        var ranges = new RangeService(table, table.routing, new RequestValidator(OpenServer.LIMITS));
+        var ranges = new RangeService(
+                table, table.routing, new RequestValidator(OpenServer.LIMITS), OpenServer.fakeCommands());
         for (int i = 0; i < 4; i++) {
             var count =
                     ranges.count(CountRequest.newBuilder().setTable(table.name).build(), TestCalls.within(DEADLINE));

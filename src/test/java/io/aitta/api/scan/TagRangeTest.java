@@ -1,6 +1,7 @@
 package io.aitta.api.scan;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
@@ -59,7 +60,8 @@ class TagRangeTest {
     TagRangeTest() {
         var topology = new FakeTopology();
         topology.publish(FakeTopology.of(3, "default", PARTITIONS));
-        ranges = new RangeService(partitions, new Routing(topology), new RequestValidator(OpenServer.LIMITS));
+        ranges = new RangeService(
+                partitions, new Routing(topology), new RequestValidator(OpenServer.LIMITS), OpenServer.fakeCommands());
         partitions.scans.pageRows = 3;
         partitions.scans.onScan = this::scanWhatIsStored;
     }
@@ -128,16 +130,25 @@ class TagRangeTest {
     }
 
     @Test
-    void theWritesOfARemovalDoNotUseTheSession() {
+    void aRemovalUsesItsSessionOnceAndARetryRemovesOnlyTheRest() {
         set("{42}", "v");
         var session = Session.newBuilder()
                 .setClientId(ByteString.copyFrom(new byte[16]))
                 .setSequence(9);
-        removed(tagged(KeyRange.newBuilder())
-                .setHeader(RequestHeader.newBuilder().setSession(session)));
-        assertThat(keys()).isEmpty();
-        assertThat(partitions.writes).singleElement().matches(write -> !write.operation()
-                .hasSession());
+        var request = tagged(KeyRange.newBuilder())
+                .setHeader(RequestHeader.newBuilder().setSession(session));
+        partitions.onWrite = (partition, operation) -> operation.hasDelete()
+                ? CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "not now"))
+                : null;
+        assertThatThrownBy(() -> removed(request)).hasMessageContaining("not now");
+        assertThat(partitions.writes)
+                .extracting(write -> write.operation().hasSession())
+                .containsExactly(true, false);
+
+        partitions.onWrite = (partition, operation) -> null;
+        set("{42}newer", "v");
+        removed(request);
+        assertThat(keys()).containsExactly("{42}newer");
     }
 
     @Test

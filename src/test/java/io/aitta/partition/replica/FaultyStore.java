@@ -2,12 +2,14 @@ package io.aitta.partition.replica;
 
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Operations;
 import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.retention.Checkpointer;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.StoredRequest;
 import io.aitta.redis.DataCommands;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -43,6 +45,12 @@ final class FaultyStore {
                         real,
                         "replica",
                         arguments -> ignoringLocks(real.replica((PartitionId) arguments[0])));
+            case FORGETS_REJECTIONS ->
+                replace(
+                        Store.class,
+                        real,
+                        "replica",
+                        arguments -> withoutRejections(real.replica((PartitionId) arguments[0])));
             case FAILOVER_LOSES_LOCKS, MOVE_LOSES_LOCKS ->
                 replace(
                         Store.class,
@@ -120,6 +128,22 @@ final class FaultyStore {
         return id.partition() == 0
                 ? real
                 : replace(ReplicaStore.class, real, "rows", none -> hideRequests(real.rows()));
+    }
+
+    private static ReplicaStore withoutRejections(ReplicaStore real) {
+        return replace(ReplicaStore.class, real, "rows", none -> {
+            var rows = real.rows();
+            return replace(RowReader.class, rows, "get", arguments -> {
+                byte[] key = (byte[]) arguments[0];
+                byte[] row = rows.get(key);
+                boolean isRejection = row != null
+                        && RowLayout.typeOf(key) == RowLayout.REQUEST
+                        && Operations.isRejection(rows.parse(StoredRequest.parser(), row)
+                                .getOutcome()
+                                .toByteArray());
+                return isRejection ? null : row;
+            });
+        });
     }
 
     private static RowReader hideRequests(RowReader rows) {

@@ -59,6 +59,10 @@ enum ShellBug {
     CHILD_FORGETS_REQUEST_IDS(null),
     /** A partition finds its own request ids, but its table's coordinator does not. */
     COORDINATOR_IGNORES_REQUEST_IDS(null),
+    /** The memory of a request id is measured by the cluster's time, as at cluster version 6. */
+    REQUEST_IDS_FOLLOW_WALL_CLOCK(null),
+    /** A partition does not find the rejection of a request id, and so evaluates the request again. */
+    FORGETS_REJECTIONS(null),
     /** A node writes a claim although the lock has changed since the node read it. */
     CLAIM_IS_UNCONDITIONAL(null),
     /** Waiters take a lock after half of its lease. */
@@ -77,7 +81,7 @@ enum ShellBug {
 
     ShellClocks.Faults clockFaults() {
         return switch (this) {
-            case MAINTENANCE_ENDS_BY_THE_CLOCK -> ShellClocks.Faults.ALL_STEP;
+            case REQUEST_IDS_FOLLOW_WALL_CLOCK, MAINTENANCE_ENDS_BY_THE_CLOCK -> ShellClocks.Faults.ALL_STEP;
             case EVALUATES_BY_THE_WALL_CLOCK, STARTS_BY_ITS_OWN_CLOCK -> ShellClocks.Faults.ONE_WRONG;
             default -> ShellClocks.Faults.NONE;
         };

@@ -7,13 +7,20 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.common.NodeId;
+import io.aitta.kv.KeySlots;
+import io.aitta.kv.Operations;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RequestId;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.sim.MemoryDirectory;
 import io.aitta.topology.TopologyCommand;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -82,7 +89,40 @@ class ShellSimulationTest {
     @Test
     @Simulator(minSeeds = 2, weight = 2)
     void requestIdsAndLocksKeepTheirPromisesToPlainClients() {
-        Seeds.each(seed -> run(seed, ShellBug.NONE, "plain", world -> world.hasPlainClients = true));
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "plain", world -> {
+            world.hasPlainClients = true;
+            world.clocks.faults = seed % 3 == 0 ? ShellClocks.Faults.ONE_WRONG : ShellClocks.Faults.ALL_STEP;
+        }));
+    }
+
+    @Test
+    void anIdlePartitionDeletesItsRequestIdsAfterTenMinutesWhateverTheClocksShow() {
+        try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
+            world.checkpointInterval = Duration.ofMinutes(5);
+            world.startQuietly();
+            world.await("there is a primary", SECONDS.toNanos(20), () -> world.primary()
+                    .isPresent());
+            var node = world.primary().orElseThrow();
+            var process = node.process().orElseThrow();
+            var key = ByteString.copyFromUtf8("k");
+            var id = RequestId.newBuilder()
+                    .setHash(ByteString.copyFrom(new byte[16]))
+                    .setAlternates(true);
+            byte[] delete = Operations.with(
+                    Operations.delete(key, null), Operation.newBuilder().setRequestId(id));
+            process.write(
+                    Write.toKeys(node.ownerOf("k"), KeySlots.of(List.of(key)), delete),
+                    SECONDS.toNanos(5),
+                    reply -> {});
+            var store = process.store.replica(node.ownerOf("k"));
+            world.clocks.stepAll(Duration.ofDays(1).toMillis());
+            world.until(world.time.nanos() + SECONDS.toNanos(595));
+            assertThat(store.applyState().hasRequestWindows()).isTrue();
+
+            world.clocks.stepAll(-Duration.ofDays(1).toMillis());
+            world.until(world.time.nanos() + SECONDS.toNanos(70));
+            assertThat(store.applyState().hasRequestWindows()).isFalse();
+        }
     }
 
     @Test

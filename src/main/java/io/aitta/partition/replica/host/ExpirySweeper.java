@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -38,11 +39,18 @@ import org.jspecify.annotations.Nullable;
  * progress at a time, until no expired key is left. These writes alternate with the clients' writes in the partition's
  * queue. The sweeper need not outrun the clients: {@link io.aitta.kv.Evaluator} makes their writes remove more expired
  * keys than they add.
+ *
+ * <p>A removal also deletes old request ids. The primary decides by its monotonic clock when they are due, so a partition that has
+ * any gets a removal at every {@link #REQUEST_IDS_INTERVAL}.
  */
 public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command> {
     public sealed interface Command {}
 
     private enum Check implements Command {
+        INSTANCE
+    }
+
+    private enum CheckRequestIds implements Command {
         INSTANCE
     }
 
@@ -57,6 +65,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
             implements Command {}
 
     private static final int PARTITIONS_AT_ONCE = 4;
+    private static final Duration REQUEST_IDS_INTERVAL = Duration.ofMillis(RequestRows.WINDOW_MILLIS / 10);
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(10);
 
     private final LocalReplicas replicas;
@@ -105,12 +114,14 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         this.partitions = partitions;
         removal = Operations.removeExpired(settings.batchSize());
         timers.startTimerWithFixedDelay(Check.INSTANCE, settings.interval());
+        timers.startTimerWithFixedDelay(CheckRequestIds.INSTANCE, REQUEST_IDS_INTERVAL);
     }
 
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Check.class, tick -> onCheck())
+                .onMessage(CheckRequestIds.class, tick -> onCheckRequestIds())
                 .onMessage(Responded.class, this::onResponded)
                 .onMessage(Searched.class, this::onSearched)
                 .build();
@@ -127,6 +138,19 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         earliestExpiryMillis = Long.MAX_VALUE;
         for (var replica : replicas.all()) {
             check(replica, partitions.nowMillis());
+        }
+        beginNext();
+        return this;
+    }
+
+    private Behavior<Command> onCheckRequestIds() {
+        for (var replica : replicas.all()) {
+            if (isServingPrimary(replica)
+                    && replica.acceptsWrites()
+                    && !inFlight.contains(replica)
+                    && replica.store().applyState().hasRequestWindows()) {
+                waiting.add(replica);
+            }
         }
         beginNext();
         return this;
@@ -197,10 +221,13 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
      * expire, or if the replica is not a serving primary and so removes no keys.
      */
     private static long nextExpiryMillis(LocalReplica replica) {
-        boolean isPrimary = replica.status()
+        return isServingPrimary(replica) ? replica.store().nextExpiryMillis().orElse(Long.MAX_VALUE) : Long.MAX_VALUE;
+    }
+
+    private static boolean isServingPrimary(LocalReplica replica) {
+        return replica.status()
                 .filter(status -> status.role() == Status.Role.PRIMARY && status.serving())
                 .isPresent();
-        return isPrimary ? replica.store().nextExpiryMillis().orElse(Long.MAX_VALUE) : Long.MAX_VALUE;
     }
 
     private void beginNext() {

@@ -1,0 +1,106 @@
+package io.aitta.kv;
+
+import static io.aitta.kv.rows.RequestRows.FIRST_WINDOW;
+import static io.aitta.kv.rows.RequestRows.SECOND_WINDOW;
+
+import io.aitta.kv.rows.RequestRows;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.EffectsOrBuilder;
+import io.aitta.proto.record.v1.RequestWindows;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/**
+ * Decides, for one term of a primary, which window of {@link RequestRows} takes new rows, and when a window is deleted.
+ *
+ * <p>The term is divided into periods of at least {@link RequestRows#WINDOW_MILLIS}, by the monotonic clock. A period ends with
+ * the deletion of the windows that it has not written to, and the next period writes to the window that is empty then. So every row lasts
+ * for a whole period, whatever any wall clock shows. A new primary begins a new period. Not thread-safe.
+ */
+final class RequestRetention {
+    private static final long PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(RequestRows.WINDOW_MILLIS);
+    private static final RequestWindows ALL =
+            RequestWindows.newBuilder().setOldest(1).setNewest(SECOND_WINDOW).build();
+
+    private final LongSupplier nanos;
+
+    /** The windows that may have rows after the last complete entry. */
+    private RequestWindows logged;
+
+    /** The windows that this period has written to, including the open entry and operations that were rolled back. */
+    private RequestWindows written = RequestWindows.getDefaultInstance();
+
+    private int current = FIRST_WINDOW;
+    private long periodBegunNanos;
+
+    /** @param nanos a monotonic clock */
+    RequestRetention(RequestWindows applied, LongSupplier nanos) {
+        this.nanos = nanos;
+        logged = applied;
+        if (!RequestRows.isEmpty(applied)) {
+            beginPeriod();
+        }
+    }
+
+    /** For a coordinator or a trial, which looks into every window and deletes none. */
+    static RequestRetention unknown() {
+        return new RequestRetention(ALL, () -> 0);
+    }
+
+    private void beginPeriod() {
+        periodBegunNanos = nanos.getAsLong();
+        written = RequestWindows.getDefaultInstance();
+        current = logged.getNewest() == FIRST_WINDOW ? SECOND_WINDOW : FIRST_WINDOW;
+    }
+
+    /** The window for new rows. */
+    int current() {
+        return current;
+    }
+
+    boolean mayHaveRows() {
+        return !RequestRows.isEmpty(logged) || !RequestRows.isEmpty(written);
+    }
+
+    boolean mayHaveRowsIn(int window) {
+        return RequestRows.contains(logged, window) || RequestRows.contains(written, window);
+    }
+
+    void onWrite(Change row) {
+        written = RequestRows.including(
+                written, RequestRows.windowIn(row.getRequest().getKey().toByteArray()));
+    }
+
+    /** The change that ends the period, without its slots; empty if that is not due. */
+    Optional<Change.Builder> dueDeletion() {
+        if (RequestRows.isEmpty(logged) || nanos.getAsLong() - periodBegunNanos < PERIOD_NANOS) {
+            return Optional.empty();
+        }
+        var change = Change.newBuilder();
+        if (RequestRows.isEmpty(written)) {
+            return Optional.of(change.setForgetsRequestsBefore(logged.getNewest() + 1));
+        }
+        // Only a cluster of version 7 has rows in the alternating windows, and so may log this field.
+        if (logged.getNewest() >= FIRST_WINDOW && logged.getNewest() > written.getNewest()) {
+            change.setForgetsRequestsAfter(written.getNewest());
+        }
+        if (change.getForgetsRequestsAfter() == 0 || logged.getOldest() < written.getOldest()) {
+            change.setForgetsRequestsBefore(written.getOldest());
+        }
+        return Optional.of(change);
+    }
+
+    /** Follows a complete entry. A period also begins with the first rows, and with each run of a load that brings rows. */
+    void onEntry(EffectsOrBuilder effects) {
+        boolean wasEmpty = RequestRows.isEmpty(logged);
+        logged = RequestRows.after(logged, effects);
+        if (RequestRows.isEmpty(logged)) {
+            written = logged;
+        } else if (wasEmpty
+                || effects.hasRequestWindows()
+                || effects.getChangesList().stream().anyMatch(RequestRows::forgets)) {
+            beginPeriod();
+        }
+    }
+}

@@ -1,5 +1,5 @@
 # Makes Prometheus monitor Aitta. The targets are the nodes of deploy/docker/compose.yaml; replace them by your own. If
-# the nodes require tokens, add one with the role read-only: authorization: {credentials_file: /etc/prometheus/token}.
+# the nodes require tokens, add one with the role monitor: authorization: {credentials_file: /etc/prometheus/token}.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

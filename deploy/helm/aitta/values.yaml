@@ -78,7 +78,7 @@ networkPolicy:
 # For the Prometheus Operator. Add Prometheus to networkPolicy.monitors too.
 serviceMonitor:
   enabled: false
-  # A Secret with a read-only token (token).
+  # A Secret with the token of a user with the role monitor (token).
   tokenSecret: aitta-monitor
   interval: 15s
   # The labels by which your Prometheus selects ServiceMonitors.

@@ -27,7 +27,7 @@ public final class UserSyntax {
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._-]{0,63}");
     private static final Pattern TABLES = Pattern.compile("[A-Za-z0-9_.-]{1,64}\\*?|\\*");
     private static final Pattern PREFIX = Pattern.compile("(?:[!-~&&[^%,*]]|%\\p{XDigit}{2})++");
-    private static final List<String> ROLES = List.of("admin", "read-write", "read-only");
+    private static final List<String> ROLES = List.of("admin", "read-write", "read-only", "monitor");
 
     private UserSyntax() {}
 
@@ -45,15 +45,16 @@ public final class UserSyntax {
         check(
                 ROLES.contains(roleAndTables[0]),
                 "'" + OutsideText.name(roleAndTables[0])
-                        + "' is not a role; the roles are admin, read-write and read-only");
+                        + "' is not a role; the roles are admin, read-write, read-only and monitor");
         if (roleAndTables.length == 2) {
             for (String target : roleAndTables[1].split(",", -1)) {
                 String[] tablesAndPrefix = target.split("/", 2);
                 checkTables(tablesAndPrefix[0]);
                 if (tablesAndPrefix.length == 2) {
                     check(
-                            !roleAndTables[0].equals("admin"),
-                            "the role admin is for whole tables; for a key prefix, use read-write or read-only");
+                            roleAndTables[0].startsWith("read-"),
+                            "the role " + roleAndTables[0]
+                                    + " is for whole tables; for a key prefix, use read-write or read-only");
                     checkPrefix(tablesAndPrefix[1]);
                 }
             }

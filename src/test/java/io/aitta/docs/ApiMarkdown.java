@@ -122,9 +122,8 @@ final class ApiMarkdown {
                         + (access.getByKey() ? " unless the keys share a prefix or a hash tag" : "");
         String orAll = access.getTable().isEmpty() ? "" : ", or for all tables if it names none";
         return switch (access.getRole()) {
-            case ROLE_ANY_TOKEN ->
-                access.getTable().isEmpty() ? "any token" : "`read-only` for some keys of " + table + orAll;
-            case ROLE_MONITOR -> "`read-only`" + scope + orAll;
+            case ROLE_ANY_TOKEN -> access.getTable().isEmpty() ? "any token" : "any grant for " + table + orAll;
+            case ROLE_MONITOR -> "`monitor`" + scope + orAll;
             case ROLE_READ_ONLY -> "`read-only`" + scope;
             case ROLE_READ_WRITE -> "`read-write`" + scope;
             default -> "`admin`" + scope;

@@ -14,16 +14,16 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * Removes from a response the tables of which the caller can read no keys, and the texts about the whole cluster that
- * may name them. A caller who can read all tables gets the same instance back. Thread-safe.
+ * Removes from a response the tables for which the caller has no grant, and the texts about the whole cluster that
+ * may name them. A caller with a grant for all tables gets the same instance back. Thread-safe.
  */
 record VisibleTables(Principal caller) {
     private boolean areAll() {
-        return caller.keys(Role.READ_ONLY, "*").isAll();
+        return caller.keys(Role.MONITOR, "*").isAll();
     }
 
     private boolean isVisible(String table) {
-        return !caller.keys(Role.READ_ONLY, table).isEmpty();
+        return !caller.keys(Role.MONITOR, table).isEmpty();
     }
 
     private List<Table> among(List<Table> tables) {
@@ -79,14 +79,14 @@ record VisibleTables(Principal caller) {
                         .build();
     }
 
-    /** @param ofTable the response to a request that names a table, unless the caller can read all tables */
+    /** @param ofTable the response to a request that names a table, unless the caller sees all tables */
     ListMigrationsResponse filter(ListMigrationsResponse ofTable) {
         return areAll()
                 ? ofTable
                 : ofTable.toBuilder().clearSpaceShortages().clearBalance().build();
     }
 
-    /** @param ofTable the response to a request that names a table, unless the caller can read all tables */
+    /** @param ofTable the response to a request that names a table, unless the caller sees all tables */
     GetInfoResponse filter(GetInfoResponse ofTable) {
         return areAll()
                 ? ofTable

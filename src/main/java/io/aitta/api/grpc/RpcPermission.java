@@ -112,7 +112,7 @@ public final class RpcPermission {
             caller.requireEverywhere(needed());
         } else if (role == Access.Role.ROLE_ANY_TOKEN || role == Access.Role.ROLE_MONITOR) {
             if (role == Access.Role.ROLE_MONITOR
-                    || caller.keys(Role.READ_ONLY, named).isEmpty()) {
+                    || caller.keys(Role.MONITOR, named).isEmpty()) {
                 caller.requireDescribe(named);
             }
         } else if (keys != null) {
@@ -128,7 +128,8 @@ public final class RpcPermission {
 
     private Role needed() {
         return switch (role) {
-            case ROLE_ANY_TOKEN, ROLE_MONITOR, ROLE_READ_ONLY -> Role.READ_ONLY;
+            case ROLE_ANY_TOKEN, ROLE_MONITOR -> Role.MONITOR;
+            case ROLE_READ_ONLY -> Role.READ_ONLY;
             case ROLE_READ_WRITE -> Role.READ_WRITE;
             default -> Role.ADMIN;
         };

@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
@@ -46,6 +47,9 @@ import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
 public final class HttpServer {
     /** The paths that need no authentication: health checks and the dashboard page, which contains no cluster data. */
     private static final Set<String> OPEN = Set.of("/startup", "/ready", "/alive", "/");
+
+    /** The metrics, and the routes of Pekko Management. */
+    private static final Pattern MONITORING = Pattern.compile("/metrics|/cluster/(members|shards|domain-events)(/.*)?");
 
     private static final String OPEN_BELOW = "/" + DashboardRoutes.PARTS + "/";
 
@@ -215,9 +219,9 @@ public final class HttpServer {
         boolean isOpen = OPEN.contains(path) || path.startsWith(OPEN_BELOW);
         RequiredPermission need =
                 !isRead ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
-        // Metrics name all tables, and so may the routes of an application that embeds the node.
-        return new RequestedAction(
-                need, path, caller -> caller.requireEverywhere(isRead ? Role.READ_ONLY : Role.ADMIN));
+        // Metrics name all tables. The routes of an application that embeds the node may show their keys too.
+        Role reader = MONITORING.matcher(path).matches() ? Role.MONITOR : Role.READ_ONLY;
+        return new RequestedAction(need, path, caller -> caller.requireEverywhere(isRead ? reader : Role.ADMIN));
     }
 
     /**

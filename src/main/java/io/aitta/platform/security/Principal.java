@@ -78,7 +78,7 @@ public interface Principal {
 
     /** Checks that the caller may see the settings, partitions and statistics of a table, as opposed to its keys. */
     default void requireDescribe(String table) {
-        require(Role.READ_ONLY, table.startsWith("_") ? Grant.ALL : table);
+        require(Role.MONITOR, table.startsWith("_") ? Grant.ALL : table);
     }
 
     /** Whether the token is still valid. */

@@ -6,7 +6,9 @@ import java.util.Optional;
 
 /** The permissions of a token. Each role includes those before it. */
 public enum Role {
-    /** May read and watch keys. */
+    /** May see the state of the cluster and its tables, but no key or value. */
+    MONITOR,
+    /** May also read and watch keys. */
     READ_ONLY,
     /** May also write keys. */
     READ_WRITE,

@@ -234,7 +234,7 @@ public final class TokenAuthorizer implements Authorizer {
         @Override
         public KeyPrefixes keys(Role role, String table) {
             var holder = holder();
-            if (role == Role.ADMIN || holder.has(role, table)) {
+            if (role == Role.ADMIN || role == Role.MONITOR || holder.has(role, table)) {
                 return holder.keys(role, table);
             }
             var known = lastKeys;

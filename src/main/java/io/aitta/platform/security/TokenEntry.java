@@ -79,6 +79,7 @@ record TokenEntry(String name, List<Grant> grants, boolean mayUseScripts, boolea
         String lacksTable = "lacks the grant '" + KeyPrefixes.grantFor(role.word(), table, ByteString.EMPTY) + "'";
         var readable = keys(Role.READ_ONLY, table);
         if (role == Role.ADMIN
+                || role == Role.MONITOR
                 || keys(role, table).isEmpty() && (key.isEmpty() || readable.isEmpty() || readable.isAll())) {
             throw denied(lacksTable);
         }

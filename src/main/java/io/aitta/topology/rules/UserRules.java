@@ -125,7 +125,8 @@ final class UserRules {
     }
 
     private static boolean isWriter(UserOrBuilder user) {
-        return user.getGrantsList().stream().anyMatch(grant -> !grant.startsWith("read-only"));
+        return user.getGrantsList().stream()
+                .anyMatch(grant -> grant.startsWith("read-write") || grant.startsWith("admin"));
     }
 
     private static TopologyBuilder rotate(Topology topology, RotateTokenRequest request, ByAdmin now) {
@@ -282,6 +283,9 @@ final class UserRules {
         check("grants", () -> grants.forEach(UserSyntax::checkGrant));
         if (grants.stream().anyMatch(UserSyntax::hasPrefix)) {
             Validation.requireFeature(topology, Feature.KEY_GRANTS, "a key prefix");
+        }
+        if (grants.stream().anyMatch(grant -> grant.startsWith("monitor"))) {
+            Validation.requireFeature(topology, Feature.MONITOR_ROLE, "the role monitor");
         }
     }
 

@@ -177,7 +177,11 @@ class AdminRejectionsTest {
                 no(user().clearName(), "BAD_USER", "name", "1 to 64 letters"),
                 no(user().setName("default"), "BAD_USER", "name", "choose another one"),
                 no(user().clearGrants(), "BAD_USER", "grants", "at least one grant"),
-                no(user().addGrants("root"), "BAD_USER", "grants", "the roles are admin, read-write and read-only"),
+                no(
+                        user().addGrants("root"),
+                        "BAD_USER",
+                        "grants",
+                        "the roles are admin, read-write, read-only and monitor"),
                 no(user().addGrants("admin:a*b"), "BAD_USER", "grants", "not a table pattern"),
                 no(user().addGrants("admin:" + "a,".repeat(600)), "BAD_USER", "grants", "at most 1024 characters"),
                 no(user().setTokenHash(Tokens.create()), "BAD_USER", "token_hash", "'sha256:' and 64 hex digits"),

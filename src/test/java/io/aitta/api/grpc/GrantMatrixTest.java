@@ -415,11 +415,73 @@ class GrantMatrixTest {
         }
     }
 
+    @Test
+    void aMonitorSeesTheClusterButNoKeyAndChangesNothing(@TempDir Path dir) throws Exception {
+        String monitor = user("prometheus", true, "monitor");
+        // This traffic would make the keys hot, and suggest their prefix as a hash tag.
+        for (int i = 0; i < 100; i++) {
+            aitta.client()
+                    .table("split")
+                    .execute("DEL", "SECRET:a", "SECRET:b", "SECRET:c")
+                    .await();
+        }
+        for (var method : AnyPort.METHODS) {
+            var role = ProtoOptions.get(method, OptionsProto.access).getRole().name();
+            boolean isAllowed = role.equals("ROLE_MONITOR") || role.equals("ROLE_ANY_TOKEN");
+            boolean changesNothing =
+                    ProtoOptions.get(method, AnnotationsProto.http).hasGet()
+                            || List.of("WatchTopology", "GetTime", "Pipeline").contains(method.getName());
+            assertThat(!isAllowed || changesNothing).as(method.getName()).isTrue();
+            for (String table : List.of("", "split")) {
+                if (method.getName().equals("Execute") || !isAllowed && table.isEmpty()) {
+                    continue;
+                }
+                var request = isAllowed ? withAllFlags(about(method, table)) : about(method, table);
+                port.send(monitor, method, request).forEach((way, reply) -> {
+                    String what = method.getName() + " by " + way + ": " + reply.reason();
+                    assertThat(reply.isDenied()).as(what).isEqualTo(!isAllowed);
+                    assertThat(reply.text()).as(what).doesNotContain("SECRET", FOREIGN);
+                });
+            }
+        }
+        assertThat(send(monitor, "Execute", "table: 'one' arguments: ['GET', 'cart']"))
+                .allMatch(Reply::isDenied);
+        assertThat(send(monitor, "ListTables", ""))
+                .allMatch(reply -> reply.text().contains("hiddentable"));
+        for (String page : List.of("/metrics", "/cluster/members")) {
+            var reply = port.http(monitor, "GET", page, "");
+            assertThat(reply.reason()).isEqualTo("OK");
+            assertThat(reply.text()).doesNotContain("SECRET");
+        }
+        assertThat(port.http(monitor, "GET", "/route-of-an-application", "").isDenied())
+                .isTrue();
+
+        var shell = new Shell(aitta.endpoint().toString());
+        Path token = Files.writeString(dir.resolve("token"), monitor);
+        for (String command : List.of("check", "wait-healthy", "info", "topology", "upgrade status")) {
+            var result = shell.run((command + " --token-file " + token).split(" "));
+            assertThat(result.err()).as(command).doesNotContain("lacks the grant");
+            assertThat(result.out()).as(command).isNotEmpty().doesNotContain("SECRET");
+        }
+    }
+
+    @Test
+    void aMonitorOfOneTableSeesNoOther() throws Exception {
+        String monitor = user("one-monitor", false, "monitor:one");
+        assertThat(send(monitor, "GetInfo", "table: 'one'")).noneMatch(Reply::isDenied);
+        assertThat(send(monitor, "GetInfo", "table: 'split'")).allMatch(Reply::isDenied);
+        assertThat(send(monitor, "CheckCluster", ""))
+                .allMatch(reply -> reply.text().contains("'monitor' for all tables"));
+        assertThat(send(monitor, "ListTables", ""))
+                .noneMatch(reply -> reply.text().contains("hiddentable"));
+    }
+
     /** The requests are about a table that does not exist, so that those which are allowed change nothing. */
     @Test
     void httpAndGrpcAllowTheSame() throws Exception {
         var tokens = new ArrayList<>(List.of(cart, writer));
-        for (String grant : List.of("read-only:gone", "admin:gone", "admin:one", "read-only", "read-write")) {
+        for (String grant :
+                List.of("read-only:gone", "admin:gone", "admin:one", "monitor", "read-only", "read-write")) {
             tokens.add(user("user" + tokens.size(), false, grant));
         }
         for (var method : AnyPort.METHODS) {

@@ -52,7 +52,7 @@ class TokenFileTest {
                     """
             ops                | expected NAME HASH ROLE
             ops HASH           | expected NAME HASH ROLE
-            ops HASH root      | 'root' is not a role; the roles are admin, read-write and read-only
+            ops HASH root      | 'root' is not a role; the roles are admin, read-write, read-only and monitor
             ops HASH admin:    | is not a table pattern
             ops HASH admin:a*b | is not a table pattern
             o/s HASH admin     | a user's name has

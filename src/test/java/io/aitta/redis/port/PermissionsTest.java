@@ -47,6 +47,7 @@ class PermissionsTest {
     private static final String READER = Tokens.create();
     private static final String ADMIN = Tokens.create();
     private static final String OWNER = Tokens.create();
+    private static final String MONITOR = Tokens.create();
     private static final List<String> LINES = List.of(
             TokenFile.line(
                     "writer",
@@ -56,7 +57,8 @@ class PermissionsTest {
                             Grant.parse("read-only:orders").get(0))),
             line("reader", READER, "read-only:default"),
             line("owner", OWNER, "admin:default"),
-            line("ops", ADMIN, "admin"));
+            line("ops", ADMIN, "admin"),
+            line("prometheus", MONITOR, "monitor"));
 
     @TempDir
     private static Path dir;
@@ -471,7 +473,8 @@ class PermissionsTest {
         assertThat(client.call("ACL", "LIST")).asString().startsWith("-NOPERM ");
 
         client.call("AUTH", ADMIN);
-        assertThat(client.call("acl", "users")).isEqualTo(List.of("ann", "ops", "owner", "reader", "writer"));
+        assertThat(client.call("acl", "users"))
+                .isEqualTo(List.of("ann", "ops", "owner", "prometheus", "reader", "writer"));
         assertThat(client.call("ACL", "LIST"))
                 .asList()
                 .startsWith(
@@ -515,6 +518,39 @@ class PermissionsTest {
             assertThat(publisher.call("PUBLISH", "news", "public")).isEqualTo(1L);
         }
         assertThat(client.reply()).isEqualTo(List.of("message", "news", "public"));
+    }
+
+    @Test
+    void aMonitorSeesNoKeyChannelOrOtherClient() {
+        client.call("AUTH", MONITOR);
+        assertThat((String) client.call("INFO", "server")).contains("redis_version");
+        for (String command : List.of(
+                "GET a",
+                "SET a 1",
+                "KEYS *",
+                "SCAN 0",
+                "RANDOMKEY",
+                "MEMORY USAGE a",
+                "EVAL_RO return 0",
+                "SCRIPT LOAD return",
+                "FT._LIST",
+                "PUBSUB CHANNELS",
+                "PUBLISH a b",
+                "MONITOR",
+                "SLOWLOG GET",
+                "CLIENT LIST",
+                "CLIENT KILL ID 1",
+                "ACL LIST",
+                "CONFIG RESETSTAT",
+                "SELECT 9")) {
+            assertThat((String) client.call(command.split(" "))).as(command).startsWith("-NOPERM ");
+        }
+        assertThat(client.call("ACL", "GETUSER", "prometheus")).asList().containsSequence("keys", "", "channels", "");
+        client.call("PSUBSCRIBE", "*");
+        try (var publisher = open.client()) {
+            publisher.call("AUTH", ADMIN);
+            assertThat(publisher.call("PUBLISH", "news", "secret")).isEqualTo(0L);
+        }
     }
 
     @Test

@@ -137,7 +137,7 @@ class ClusterBackupTest {
         run(node, "table create shop --partitions 3 --default-ttl 7d");
         run(node, "-t shop set order paid");
         app = createUser(node, "app", "read-write");
-        run(node, "user create web read-only --certificate CN=web");
+        run(node, "user create web monitor --certificate CN=web");
         run(node, "user create guest read-only --expires 2999-01-01T00:00:00Z");
         try (var redis = redis(node, app)) {
             redis.select(3);

@@ -63,6 +63,17 @@ class UserRulesTest {
     }
 
     @Test
+    void theRoleMonitorWaitsForClusterVersion7AndIsForWholeTables() {
+        topology = topology.toBuilder().setClusterVersion(6).build();
+        assertThat(decide(create("app", "a").addGrants("monitor"))).startsWith("UPGRADE_NOT_FINALIZED");
+
+        topology = topology.toBuilder().setClusterVersion(7).build();
+        assertThat(decide(create("app", "a").addGrants("monitor:t/cart:"))).startsWith("BAD_USER");
+        decide(create("app", "a").addGrants("monitor:t"));
+        assertThat(app().getGrantsList()).contains("monitor:t");
+    }
+
+    @Test
     void prefixesAndTheRightToFlushWaitForClusterVersion6() {
         assertThat(decide(create("app", "a").addGrants("read-write:t/cart:"))).startsWith("UPGRADE_NOT_FINALIZED");
         decide(create("app", "a").addGrants("read-write:t"));

@@ -70,7 +70,7 @@ public final class AclCommands {
             case "CAT" ->
                 throw instead(
                         request,
-                        "users have the roles read-only, read-write and admin; see 'aitta user create --help'");
+                        "users have the roles monitor, read-only, read-write and admin; see 'aitta user create --help'");
             case "LOG" ->
                 throw instead(request, "rejected requests are in each node's audit log, the logger aitta.audit");
             case "LOAD", "SAVE" ->
@@ -172,10 +172,14 @@ public final class AclCommands {
             boolean mayFlush = grant.keyPrefix().isEmpty() && !user.getNoFlush();
             String commands =
                     switch (grant.role()) {
+                        case MONITOR -> "+@all -@admin -@write -@read -@pubsub";
                         case READ_ONLY -> "+@all -@admin -@write";
                         case READ_WRITE -> "+@all -@admin" + (mayFlush ? "" : " -flushall -flushdb");
                         case ADMIN -> "+@all";
                     };
+            if (grant.role() == Role.MONITOR) {
+                return new Rules(grant.tables(), "", "", commands);
+            }
             return new Rules(
                     grant.tables(),
                     (grant.role() == Role.READ_ONLY ? "%R~" : "~") + pattern,

@@ -15,6 +15,8 @@ import io.aitta.redis.search.lucene.LuceneDocuments;
 import io.aitta.redis.search.lucene.LuceneFiles;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -348,7 +350,7 @@ final class ReplicaIndexer implements IndexFollower {
         pause = isRepeated ? Duration.ofNanos(Math.min(2 * pause.toNanos(), MAX_PAUSE.toNanos())) : ENTRY_DELAY;
         resumeNanos = replica.nowNanos() + pause.toNanos();
         publish(report.toBuilder()
-                .setError(failure.toString())
+                .setError(withoutData(failure))
                 .setSuspended(false)
                 .setReady(false)
                 .build());
@@ -360,6 +362,13 @@ final class ReplicaIndexer implements IndexFollower {
                     failure);
         }
         steps.runWithin(pause);
+    }
+
+    /** Monitors see the report. The message of a library's exception may quote a document, unless it is about a file. */
+    private static String withoutData(Throwable failure) {
+        return failure instanceof IOException || failure instanceof UncheckedIOException
+                ? failure.toString()
+                : failure.getClass().getName();
     }
 
     private void close() {

@@ -54,8 +54,9 @@ import picocli.CommandLine.Parameters;
         })
 final class UserCommand extends CommandGroup {
     static final String GRANT = "ROLE[:TABLE[/PREFIX],..]";
-    static final String ROLES = "admin, read-write or read-only; each includes those after it. With tables, only "
-            + "for these, by name or prefix (orders.*). With a PREFIX, only for the keys and channels that begin with it.";
+    static final String ROLES =
+            "admin, read-write, read-only or monitor, which sees no key or value; each includes those after it. With tables, only "
+                    + "for these, by name or prefix (orders.*). With a PREFIX, only for the keys and channels that begin with it.";
     static final String FLUSH =
             "The user may empty the tables that it may write (FLUSHDB), as their administrators may.";
     private static final String TOKEN_JSON =
@@ -138,6 +139,7 @@ final class UserCommand extends CommandGroup {
                 "  aitta user create orders-app read-write:orders,orders.* read-only:catalog > orders.token",
                 "  aitta user create cart read-write:orders/cart: read-only:catalog",
                 "  aitta user create billing read-write:bills --certificate spiffe://example.org/billing",
+                "  aitta user create prometheus monitor",
                 "  aitta user create reports read-only --no-scripts --expires 90d"
             })
     static final class CreateCommand extends WithToken {
@@ -255,7 +257,7 @@ final class UserCommand extends CommandGroup {
                 "  aitta user can alice admin"
             })
     static final class CanCommand extends ForUser {
-        @Parameters(index = "1", paramLabel = "ACTION", description = "read, write, flush, admin or scripts.")
+        @Parameters(index = "1", paramLabel = "ACTION", description = "monitor, read, write, flush, admin or scripts.")
         private String action;
 
         @Parameters(
@@ -300,6 +302,7 @@ final class UserCommand extends CommandGroup {
         private Consumer<Principal> check() {
             var bytes = ByteString.copyFromUtf8(key);
             return switch (action) {
+                case "monitor" -> user -> user.requireDescribe(table);
                 case "read" -> user -> user.require(Role.READ_ONLY, table, bytes);
                 case "write" -> user -> user.require(Role.READ_WRITE, table, bytes);
                 case "flush" -> user -> user.requireFlush(table);
@@ -307,7 +310,7 @@ final class UserCommand extends CommandGroup {
                 case "scripts" -> Principal::requireScripts;
                 default ->
                     throw CommandException.badInput(
-                            "ACTION is read, write, flush, admin or scripts, not " + Text.quote(action));
+                            "ACTION is monitor, read, write, flush, admin or scripts, not " + Text.quote(action));
             };
         }
     }

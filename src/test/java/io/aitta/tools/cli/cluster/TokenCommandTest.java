@@ -51,7 +51,7 @@ class TokenCommandTest {
     void anInvalidNameRoleOrTokenIsBadInput() {
         shell.run("token", "create", "a/b", "admin").fails(2, "beginning with a letter or digit\n");
         shell.run("token", "create", "ops", "root")
-                .fails(2, "'root' is not a role; the roles are admin, read-write and read-only\n");
+                .fails(2, "'root' is not a role; the roles are admin, read-write, read-only and monitor\n");
         shell.run("token", "create", "ops").fails(2, "see 'aitta token create --help'\n");
         shell.withInput("two words")
                 .run("token", "hash")

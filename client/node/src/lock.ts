@@ -1,9 +1,24 @@
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
+import { uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from './connection.js';
 import { AittaError, ClosedError, LockLostError, LockTimeoutError, UnavailableError } from './errors.js';
 import { bytes, millis, type Message } from './messages.js';
 import type { CallOptions, Compare, Data } from './types.js';
+
+/** Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once. */
+const PROCESS = `${randomBytes(8).toString('hex')}_`;
+
+/** The most by which a clock that runs during a suspension has been ahead of `performance.now()`, which does not. */
+let lead = -Infinity;
+
+/** Monotonic milliseconds, including suspensions. Only on Linux is the uptime exact enough to replace the wall clock. */
+function now(): number {
+  const reference = process.platform === 'linux' ? 1000 * uptime() : Date.now();
+  const monotonic = performance.now();
+  lead = Math.max(lead, reference - monotonic);
+  return monotonic + lead;
+}
 
 /** The `signal` cancels only the waiting. */
 export interface LockOptions extends CallOptions {
@@ -21,7 +36,7 @@ export class Lease {
   readonly #names: Message;
   readonly #fifth: number;
   readonly #lost = new AbortController();
-  #countsFrom = performance.now();
+  #countsFrom = now();
   #token = 0n;
   #ifHeld!: Compare;
   #released?: Promise<void>;
@@ -29,9 +44,9 @@ export class Lease {
   /** @internal */
   static async acquire(connection: Connection, table: string, name: Data, options: LockOptions): Promise<Lease> {
     const { leaseMs = 10_000, waitMs, holder, signal } = options;
-    const deadline = performance.now() + (waitMs ?? Infinity);
+    const deadline = now() + (waitMs ?? Infinity);
     for (;;) {
-      const claim = { id: randomUUID(), leaseMillis: millis(leaseMs), holder };
+      const claim = { id: PROCESS + randomUUID(), leaseMillis: millis(leaseMs), holder };
       const lease = new Lease(connection, { table, key: Buffer.from(bytes(name)), claim });
       let isAcquired = false;
       try {
@@ -68,7 +83,7 @@ export class Lease {
 
   /** Whether the lock may still be used. Unlike `signal`, this is also right just after the event loop was blocked. */
   get held(): boolean {
-    if (performance.now() >= this.#usableUntil()) this.#lose('it was not renewed in time');
+    if (now() >= this.#usableUntil()) this.#lose('it was not renewed in time');
     return !this.signal.aborted;
   }
 
@@ -93,7 +108,7 @@ export class Lease {
   /** Returns false if the lock was granted, but lost before it could be used. */
   async #acquire(deadline: number, signal?: AbortSignal): Promise<boolean> {
     const endless = deadline === Infinity;
-    const request = () => ({ ...this.#names, waitMillis: endless ? undefined : millis(Math.max(0, deadline - performance.now())) });
+    const request = () => ({ ...this.#names, waitMillis: endless ? undefined : millis(Math.max(0, deadline - now())) });
     let grant;
     for await (grant of this.#connection.stream('Acquire', request, signal, endless)) {
       if (grant.acquired) break;
@@ -102,8 +117,8 @@ export class Lease {
     const { key, condition } = grant.ifHeld;
     this.#ifHeld = condition.version ? { key, version: BigInt(condition.version) } : { key, ...condition };
     this.#token = BigInt(grant.token);
-    if (performance.now() > this.#countsFrom + this.#fifth) {
-      const { response, sent } = await this.#repeat('Renew', performance.now() + this.#connection.timeoutMs, signal);
+    if (now() > this.#countsFrom + this.#fifth) {
+      const { response, sent } = await this.#repeat('Renew', now() + this.#connection.timeoutMs, signal);
       if (!response.held) return false;
       this.#token = BigInt(response.token);
       this.#countsFrom = sent;
@@ -114,8 +129,13 @@ export class Lease {
   }
 
   async #keepRenewing() {
-    for (;;) {
-      await sleep(Math.max(0, this.#countsFrom + this.#fifth - performance.now()), undefined, { signal: this.signal });
+    while (this.held) {
+      const pause = this.#countsFrom + this.#fifth - now();
+      if (pause > 0) {
+        // Timers stand still while the machine is suspended.
+        await sleep(Math.min(pause, 1000), undefined, { signal: this.signal });
+        continue;
+      }
       const { response, sent } = await this.#repeat('Renew', this.#usableUntil(), this.signal);
       if (!response.held) this.#lose('it has expired, or its key was changed');
       if (!this.held) return;
@@ -125,7 +145,7 @@ export class Lease {
 
   async #sendRelease() {
     try {
-      await this.#repeat('Release', performance.now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
+      await this.#repeat('Release', now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
     } catch (error) {
       // The lease will expire, so the caller has nothing to do about a failed release.
       if (!(error instanceof AittaError)) throw error;
@@ -137,12 +157,12 @@ export class Lease {
   /** Attempts are short, because a frozen node must not use up the lease. */
   async #repeat(method: string, deadline: number, signal?: AbortSignal) {
     for (;;) {
-      const sent = performance.now();
+      const sent = now();
       try {
         const timeoutMs = Math.ceil(Math.min(this.#fifth, deadline - sent));
         return { response: await this.#connection.call(method, this.#names, signal, timeoutMs), sent };
       } catch (error) {
-        if (!(error instanceof UnavailableError) || performance.now() + 50 >= deadline) throw error;
+        if (!(error instanceof UnavailableError) || now() + 50 >= deadline) throw error;
       }
       await sleep(50);
     }

@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 import os
 import secrets
+import sys
 import time
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Mapping, Sequence
@@ -27,6 +28,9 @@ from .v1 import lock_pb2 as locking
 __all__ = ["Client", "Election", "Lease", "Table", "Watch"]
 
 _log = logging.getLogger("aitta")
+
+# Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once.
+_PROCESS = secrets.token_hex(8) + "_"
 
 
 class Client:
@@ -369,7 +373,7 @@ class Table:
         """
         deadline = None if wait is None else time.monotonic() + wait
         while True:
-            claim = locking.Claim(id=secrets.token_urlsafe(16), lease_millis=millis(lease), holder=holder)
+            claim = locking.Claim(id=_PROCESS + secrets.token_urlsafe(16), lease_millis=millis(lease), holder=holder)
             attempt = Lease(self._client, self.name, encode(name), claim)
             is_acquired = False
             try:
@@ -426,6 +430,15 @@ class Watch:
         self._stream.cancel()
 
 
+def _lease_time() -> float:
+    """A monotonic clock that, unlike time.monotonic on Linux and macOS, runs while the machine is suspended."""
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    if sys.platform == "darwin":
+        return time.clock_gettime(time.CLOCK_MONOTONIC)
+    return time.monotonic()
+
+
 class Lease:
     """A lock that is held, by the five steps in lock.proto.
 
@@ -441,13 +454,13 @@ class Lease:
         self._client = client
         self._names: dict[str, Any] = {"table": table, "key": key, "claim": claim}
         self._fifth = claim.lease_millis / 5000
-        self._counts_from = time.monotonic()
+        self._counts_from = _lease_time()
         client._leases.add(self)
 
     @property
     def held(self) -> bool:
         """Whether the lock may still be used. Once false, it stays false."""
-        if time.monotonic() >= self._usable_until():
+        if _lease_time() >= self._usable_until():
             self.lost.set()
         return not self.lost.is_set()
 
@@ -458,7 +471,7 @@ class Lease:
             self._client._leases.remove(self)
         except KeyError:
             return  # Already released.
-        deadline = time.monotonic() + min(5 * self._fifth, self._client._timeout)
+        deadline = _lease_time() + min(5 * self._fifth, self._client._timeout)
         try:
             await self._repeat("Release", locking.ReleaseRequest(**self._names), deadline)
         except AittaError as error:
@@ -499,8 +512,8 @@ class Lease:
         if grant is None:
             raise LockTimeoutError(f"the lock {self._names['key']!r} was not granted in time")
         self.token, self.if_held = grant.token, grant.if_held
-        if time.monotonic() > self._counts_from + self._fifth:
-            renewal, sent = await self._renew(time.monotonic() + self._client._timeout)
+        if _lease_time() > self._counts_from + self._fifth:
+            renewal, sent = await self._renew(_lease_time() + self._client._timeout)
             if not renewal.held:
                 return False
             self.token, self._counts_from = renewal.token, sent
@@ -513,7 +526,11 @@ class Lease:
 
     async def _keep_renewing(self) -> None:
         try:
-            while not await runtime.wait(self.lost, self._counts_from + self._fifth - time.monotonic()):
+            while self.held:
+                if (pause := self._counts_from + self._fifth - _lease_time()) > 0:
+                    # Timers stand still while the machine is suspended.
+                    await runtime.wait(self.lost, min(pause, 1))
+                    continue
                 renewal, sent = await self._renew(self._usable_until())
                 if not (renewal.held and self.held):
                     return
@@ -530,12 +547,12 @@ class Lease:
     async def _repeat(self, method: str, request: Any, deadline: float) -> tuple[Any, float]:
         """Returns the response, and when its request was sent. Attempts are short: a frozen node must not use up the lease."""
         while True:
-            sent = time.monotonic()
+            sent = _lease_time()
             try:
                 timeout = max(0.001, min(self._fifth, deadline - sent))
                 return await self._client._call(method, request, timeout=timeout), sent
             except UnavailableError:
-                if time.monotonic() + 0.05 >= deadline:
+                if _lease_time() + 0.05 >= deadline:
                     raise
             await runtime.wait(self._client._closed, 0.05)
 

@@ -200,6 +200,11 @@ public final class RequestContext {
         return readNanos + (ofWrite == null ? 0 : ofWrite.executionNanos());
     }
 
+    /** The client's host:port, which identifies its connection to this node. */
+    public String clientAddress() {
+        return clientAddress;
+    }
+
     /** The client's host and name, which all connections of its pool share. */
     String clientWithoutPort() {
         String host = clientAddress.substring(0, Math.max(0, clientAddress.lastIndexOf(':')));

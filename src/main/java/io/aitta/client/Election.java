@@ -46,7 +46,7 @@ public final class Election {
 
     /**
      * Reads the leader's value; empty if there is no leader. A leader that has crashed is still reported until another
-     * is elected, or until 10 s after the end of its lease.
+     * is elected, or until a few seconds after the end of its lease.
      */
     public AittaFuture<Optional<String>> leader() {
         var leader = new CompletableFuture<Optional<String>>();

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * drift between the clocks.
  */
 public final class Lease implements AutoCloseable {
+    /** Timers stand still while the machine is suspended, so this bounds how late a loss is reported afterwards. */
+    private static final long MAX_TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private enum State {
         HELD,
         LOST,
@@ -49,7 +52,7 @@ public final class Lease implements AutoCloseable {
     @GuardedBy("this")
     private @Nullable Future<?> nextTick;
 
-    /** @param sentNanos the {@link System#nanoTime} from which the lease counts */
+    /** @param sentNanos the time of {@link LeaseClock} from which the lease counts */
     Lease(TableScope scope, Locks.Claimed claim, long token, Compare ifHeld, long sentNanos) {
         this.scope = scope;
         this.claim = claim;
@@ -83,6 +86,11 @@ public final class Lease implements AutoCloseable {
     /** Whether the lock is still held. Once false, it stays false. Needs no request. */
     public synchronized boolean isHeld() {
         return state == State.HELD && remainingNanos() > 0;
+    }
+
+    /** For how long the lock stays held if no further renewal succeeds; zero if it is not held. Needs no request. */
+    public synchronized Duration remaining() {
+        return Duration.ofNanos(state == State.HELD ? Math.max(0, remainingNanos()) : 0);
     }
 
     /**
@@ -143,7 +151,7 @@ public final class Lease implements AutoCloseable {
      * succeeds, or the lease expires.
      */
     private void tick() {
-        long now = System.nanoTime();
+        long now = LeaseClock.SYSTEM.nanos();
         boolean isDue;
         synchronized (this) {
             if (!isHeld()) {
@@ -154,7 +162,8 @@ public final class Lease implements AutoCloseable {
             if (isDue) {
                 nextRenewalNanos = now + fifthNanos;
             }
-            nextTick = scope.locks().schedule(this::tick, Math.min(nextRenewalNanos - now, remainingNanos()));
+            long delayNanos = Math.min(nextRenewalNanos - now, remainingNanos());
+            nextTick = scope.locks().schedule(this::tick, Math.min(delayNanos, MAX_TICK_NANOS));
         }
         if (isDue) {
             scope.locks().renew(claim, Duration.ofNanos(2 * fifthNanos)).whenComplete((response, failure) -> {
@@ -174,7 +183,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private synchronized long remainingNanos() {
-        return renewedNanos + 4 * fifthNanos - System.nanoTime();
+        return renewedNanos + 4 * fifthNanos - LeaseClock.SYSTEM.nanos();
     }
 
     @GuardedBy("this")

@@ -37,7 +37,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
 
     private final TableScope scope;
     private final Locks.Claimed claim;
-    private final long startNanos = System.nanoTime();
+    private final long startNanos = LeaseClock.SYSTEM.nanos();
     private final long endNanos;
     private final ResumableStream<AcquireRequest, AcquireResponse> stream;
 
@@ -134,11 +134,13 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
         long leaseNanos = TimeUnit.MILLISECONDS.toNanos(claim.claim().getLeaseMillis());
         long sentNanos = startNanos;
         long token = grant.getToken();
-        for (int renewals = 0; System.nanoTime() - sentNanos > leaseNanos / (renewals == 0 ? 5 : 2); renewals++) {
+        for (int renewals = 0;
+                LeaseClock.SYSTEM.nanos() - sentNanos > leaseNanos / (renewals == 0 ? 5 : 2);
+                renewals++) {
             if (renewals == MAX_CONFIRMATIONS) {
                 throw new Unavailable(ErrorReason.DEADLINE_EXCEEDED, "the cluster responds too slowly for this lease");
             }
-            sentNanos = System.nanoTime();
+            sentNanos = LeaseClock.SYSTEM.nanos();
             RenewResponse renewal = renew();
             if (!renewal.getHeld()) {
                 return Optional.empty();

@@ -2,8 +2,10 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.Claim;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.HexFormat;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -27,6 +29,9 @@ public final class Mutex {
 
     private static final Duration MIN_LEASE = Duration.ofSeconds(1);
     private static final Duration MAX_LEASE = Duration.ofDays(1);
+
+    /** Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once. */
+    private static final String PROCESS = HexFormat.of().toHexDigits(new SecureRandom().nextLong()) + "_";
 
     private final TableScope scope;
     private final ByteString key;
@@ -83,7 +88,7 @@ public final class Mutex {
             }
             // A claim that was granted too late, and is lost, is not used again.
             var claim = Claim.newBuilder()
-                    .setId(UUID.randomUUID().toString())
+                    .setId(PROCESS + UUID.randomUUID())
                     .setLeaseMillis(lease.toMillis())
                     .setHolder(holder)
                     .build();

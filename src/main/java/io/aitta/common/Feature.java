@@ -46,6 +46,9 @@ public enum Feature {
     /** The rows of request ids are in windows that do not depend on the wall clock, where release 0.6.0 would not look. */
     ALTERNATING_REQUEST_WINDOWS(7),
 
+    /** The lease of a lock is a record in {@code _meta}. Release 0.6.0 would neither renew nor remove it. */
+    LEASE_RECORDS(7),
+
     /** Users with the role monitor, which release 0.6.0 does not know. */
     MONITOR_ROLE(7),
 

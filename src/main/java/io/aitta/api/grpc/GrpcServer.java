@@ -53,6 +53,7 @@ import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.KillSwitches;
 import org.apache.pekko.stream.SharedKillSwitch;
+import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
 
 /**
@@ -147,6 +148,7 @@ public final class GrpcServer {
                 admission.limits());
         var locks = new LockService(
                 kv,
+                services.partitions(),
                 services.changes(),
                 services.routing(),
                 new RequestValidator(admission.limits()),
@@ -167,6 +169,9 @@ public final class GrpcServer {
             if (failure != null) {
                 throw BindFailures.explained(host, settings.port(), "--grpc-port", failure);
             }
+            Source.tick(LockService.REAP_INTERVAL, LockService.REAP_INTERVAL, locks)
+                    .via(streams.flow())
+                    .runForeach(LockService::reap, system);
             return new GrpcServer(rpcs, listener, binding, admission, streams, authorizer, system.executionContext());
         });
     }

@@ -3,27 +3,47 @@ package io.aitta.api.locks;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.common.KeyHash;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResult;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** The two keys of one lock, and the operations on the key that has the holder's claim. */
+/** The keys of one lock, and the operations on a key that has the holder's claim. */
 public record LockKeys(String table, ByteString key) {
     /** The claim is text, so that {@code aitta get} shows who holds the lock. Clients of release 0.5.0 read and write it too. */
     private static final Pattern CLAIM = Pattern.compile("(?s)lock (\\S+) (\\d{1,12})ms (.*)");
 
-    /** The assumed maximum clock skew between two primaries. After a failover, a key can expire this much too early. */
+    /** A claim without a lease record expires this long after its lease. */
     private static final long MAX_CLOCK_SKEW_MILLIS = 10_000;
+
+    /** The prefix of the lease records in {@code _meta}. Its hash tag lets a scan find them with one seek. */
+    public static final ByteString LEASES = ByteString.copyFromUtf8("{leases}");
+
+    /** The lock's lease record. It has the table's name, and not its generation, so it outlives a drop and a restore. */
+    public LockKeys lease() {
+        return new LockKeys(
+                PartitionId.META.table(),
+                LEASES.concat(ByteString.copyFromUtf8(table + "/")).concat(key));
+    }
+
+    /** The inverse of {@link #lease}. */
+    static LockKeys ofLease(ByteString record) {
+        int slash = record.toString(StandardCharsets.ISO_8859_1).indexOf('/');
+        return new LockKeys(record.substring(LEASES.size(), slash).toStringUtf8(), record.substring(slash + 1));
+    }
 
     /**
      * The key of the queue. It begins with the lock's key, so a grant for a key prefix covers both keys or neither. It has
      * the slot of the lock's key, unless that key has a brace but no hash tag.
      */
-    ByteString queueKey() {
+    public ByteString queueKey() {
         return KeyHash.tagOf(key.toByteArray()).isPresent()
                 ? key.concat(ByteString.copyFromUtf8(":lock-queue"))
                 : key.concat(ByteString.copyFromUtf8("{")).concat(key).concat(ByteString.copyFromUtf8("}.lock-queue"));
@@ -47,32 +67,47 @@ public record LockKeys(String table, ByteString key) {
                 .build();
     }
 
+    /** @param read the result of a {@link #get} */
+    static Optional<Claim> claimIn(TransactionResult read) {
+        return read.getExisted() ? Optional.of(claimIn(read.getValue())) : Optional.empty();
+    }
+
+    /** Whether a claim that was read from a lock's key counts only together with its lease record. */
+    static boolean needsLease(TransactionResult read) {
+        return !read.hasRemainingMillis();
+    }
+
     Compare isHeldBy(Claim claim) {
         return hasValue(key, textOf(claim));
     }
 
-    /** The time to live only cleans up an abandoned claim. Waiters measure the lease themselves. */
-    TransactionOperation write(Claim claim) {
-        var set = TransactionOperation.Set.newBuilder()
-                .setKey(key)
-                .setValue(textOf(claim))
-                .setTimeToLiveMillis(claim.getLeaseMillis() + MAX_CLOCK_SKEW_MILLIS);
-        return TransactionOperation.newBuilder().setSet(set).build();
+    /** @param hasLease whether the claim has a lease record. If not, only its time to live cleans it up */
+    TransactionOperation write(Claim claim, boolean hasLease) {
+        return set(key, textOf(claim), hasLease ? 0 : claim.getLeaseMillis() + MAX_CLOCK_SKEW_MILLIS);
     }
 
-    /** Succeeds if the claim holds the lock. Its version is then a fencing token. */
-    public TransactionRequest renewal(Claim claim) {
+    /** Succeeds if the key has the claim, and then gives it a new version. */
+    TransactionRequest renewal(Claim claim, boolean hasLease) {
         return transaction()
                 .addCompares(isHeldBy(claim))
-                .addThenOperations(write(claim))
+                .addThenOperations(write(claim, hasLease))
                 .build();
     }
 
-    public TransactionRequest release(Claim claim) {
+    TransactionRequest release(Claim claim) {
         return transaction()
                 .addCompares(isHeldBy(claim))
                 .addThenOperations(delete(key))
                 .build();
+    }
+
+    /** Deletes the key if it still has the version. */
+    TransactionRequest.Builder removal(long version) {
+        return transaction().addCompares(hasVersion(key, version)).addThenOperations(delete(key));
+    }
+
+    TransactionRequest.Builder read() {
+        return transaction().addThenOperations(get(key));
     }
 
     TransactionRequest.Builder transaction() {
@@ -98,6 +133,15 @@ public record LockKeys(String table, ByteString key) {
         return TransactionOperation.newBuilder()
                 .setGet(TransactionOperation.Get.newBuilder().setKey(key))
                 .build();
+    }
+
+    /** @param timeToLiveMillis 0: none, whatever the table's default is */
+    static TransactionOperation set(ByteString key, ByteString value, long timeToLiveMillis) {
+        var set = TransactionOperation.Set.newBuilder()
+                .setKey(key)
+                .setValue(value)
+                .setTimeToLiveMillis(timeToLiveMillis);
+        return TransactionOperation.newBuilder().setSet(set).build();
     }
 
     static TransactionOperation delete(ByteString key) {

@@ -9,9 +9,13 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
+import io.aitta.api.TableNames;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.common.Feature;
+import io.aitta.common.Names;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
@@ -38,24 +42,33 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.javadsl.Source;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Serves {@code Locking} on one node, and connects the {@link LockWaiters} of each lock with its table. Thread-safe. */
 public final class LockService {
+    /** How often {@link #reap} must be called. */
+    public static final Duration REAP_INTERVAL = Duration.ofSeconds(1);
+
+    private static final Logger LOG = LoggerFactory.getLogger(LockService.class);
+
     /** The deadline of the transactions that waiting calls share. It covers the election of a primary. */
     private static final Duration DEADLINE = Duration.ofSeconds(5);
 
     private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
     private static final long MIN_LEASE_MILLIS = 1_000;
-    private static final long MAX_LEASE_MILLIS = 86_400_000;
+    static final long MAX_LEASE_MILLIS = 86_400_000;
     private static final int MAX_HOLDER_BYTES = 4_096;
 
     private final Function<Call, ? extends Kv> kv;
+    private final MetaTable meta;
     private final ChangeAccess changes;
     private final Routing routing;
     private final RequestValidator validator;
@@ -65,14 +78,24 @@ public final class LockService {
     @GuardedBy("this")
     private final Map<LockKeys, WaitedLock> waited = new HashMap<>();
 
+    /** Only the pass in progress uses it. */
+    private final LeaseReaper reaper = new LeaseReaper();
+
+    private final AtomicBoolean isReaping = new AtomicBoolean();
+
+    /** An index at which {@code _meta} had no lease records. While it stays there, a pass needs no scan. */
+    private volatile long idleIndex = -1;
+
     /** @param threads may wait for a read of the store */
     public LockService(
             Function<Call, ? extends Kv> kv,
+            PartitionAccess partitions,
             ChangeAccess changes,
             Routing routing,
             RequestValidator validator,
             Executor threads) {
         this.kv = kv;
+        meta = new MetaTable(partitions);
         this.changes = changes;
         this.routing = routing;
         this.validator = validator;
@@ -91,24 +114,22 @@ public final class LockService {
                 long waitNanos = request.hasWaitMillis() && request.getWaitMillis() >= 0
                         ? MILLISECONDS.toNanos(request.getWaitMillis())
                         : Long.MAX_VALUE;
-                return Source.fromGraph(
-                        new AcquireStage(listener -> begin(keys, new LockWaiters.Waiter(claim, waitNanos, listener))));
+                String connection = call.context().clientAddress();
+                return Source.fromGraph(new AcquireStage(
+                        listener -> begin(keys, new LockWaiters.Waiter(claim, connection, waitNanos, listener))));
             }
 
             @Override
             public CompletionStage<RenewResponse> renew(RenewRequest request) {
                 var keys = keysOf(request.getTable(), request.getKey());
-                return run(keys.renewal(checked(request.getClaim())), call)
-                        .thenApply(renewed -> RenewResponse.newBuilder()
-                                .setHeld(renewed.getSucceeded())
-                                .setToken(renewed.getVersion())
-                                .build());
+                return leases(step -> run(step, call)).renew(keys, checked(request.getClaim()));
             }
 
             @Override
             public CompletionStage<ReleaseResponse> release(ReleaseRequest request) {
                 var keys = keysOf(request.getTable(), request.getKey());
-                return run(keys.release(checked(request.getClaim())), call)
+                return leases(step -> run(step, call))
+                        .release(keys, checked(request.getClaim()))
                         .thenApply(released -> ReleaseResponse.getDefaultInstance());
             }
 
@@ -120,6 +141,12 @@ public final class LockService {
     }
 
     private LockKeys keysOf(String table, ByteString key) {
+        // Otherwise its transactions would pass for those of the lease records.
+        if (Names.isSystemTable(table)) {
+            throw TableNames.isProtected(table);
+        } else if (!Names.isTable(table)) {
+            throw TableNames.unknown(table, routing.now().topology());
+        }
         validator.key(key, "key");
         return new LockKeys(table, key);
     }
@@ -139,10 +166,51 @@ public final class LockService {
         return ApiException.inField(ErrorReason.BAD_CLAIM, "claim." + field, "the claim's " + field + " " + rule);
     }
 
+    private Leases leases(Function<TransactionRequest, CompletionStage<TransactionResponse>> run) {
+        return new Leases(run, hasLeaseRecords());
+    }
+
+    private boolean hasLeaseRecords() {
+        return Feature.LEASE_RECORDS.isEnabledAt(routing.now().topology().getClusterVersion());
+    }
+
+    private int recoveries() {
+        var table = routing.now().find(PartitionId.META.table());
+        return table == null ? 0 : table.recoveries();
+    }
+
+    /** Begins a pass of the {@link LeaseReaper}, if this node has a replica of {@code _meta}. Does not block. */
+    public void reap() {
+        long index = meta.localIndex();
+        if (index < 0 || index == idleIndex || !hasLeaseRecords() || !isReaping.compareAndSet(false, true)) {
+            return;
+        }
+        meta.leases(System.nanoTime() + DEADLINE.toNanos())
+                .thenComposeAsync(
+                        rows -> {
+                            int recoveries = recoveries();
+                            idleIndex = rows.isEmpty() && recoveries == 0 ? index : -1;
+                            return reaper.reap(rows, System.nanoTime(), recoveries, leases(this::run));
+                        },
+                        threads)
+                .whenComplete((done, failure) -> {
+                    isReaping.set(false);
+                    if (failure != null) {
+                        LOG.debug("Some expired leases were not removed, and are left to the next pass", failure);
+                    }
+                });
+    }
+
     /** Every call of this service may be repeated, so its errors say so. */
     private CompletionStage<TransactionResponse> run(TransactionRequest request, Call call) {
+        boolean isOfLease = request.getTable().equals(PartitionId.META.table());
+        // A read may wait for the store, which the thread that has completed the previous step must not.
         return CompletableFuture.completedFuture(request)
-                .thenCompose(kv.apply(call)::transaction)
+                .thenComposeAsync(
+                        step -> isOfLease
+                                ? meta.run(step, call)
+                                : kv.apply(call).transaction(step),
+                        threads)
                 .exceptionally(failure -> {
                     throw ApiException.of(failure).ofRepeatableRequest();
                 });
@@ -228,6 +296,16 @@ public final class LockService {
         }
 
         @Override
+        public boolean hasLeaseRecords() {
+            return LockService.this.hasLeaseRecords();
+        }
+
+        @Override
+        public int recoveries() {
+            return LockService.this.recoveries();
+        }
+
+        @Override
         public void run(
                 TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
             LockService.this
@@ -260,29 +338,27 @@ public final class LockService {
 
     /** The change request of a cancelled stream ends with its timer, within {@link Call#PROGRESS_INTERVAL}. */
     private Source<ObserveResponse, NotUsed> holdersOf(LockKeys keys) {
-        var read =
-                keys.transaction().addThenOperations(LockKeys.get(keys.key())).build();
         return Source.unfoldAsync(Optional.<Observed>empty(), last -> last.map(
                                 known -> changed(keys, known.header, known.nanosUntilProgress()))
                         .orElseGet(() -> CompletableFuture.completedFuture(true))
-                        .thenComposeAsync(due -> run(read), threads)
-                        .thenApply(response -> Optional.of(observed(last, response))))
+                        .thenCompose(due -> run(keys.read().build()))
+                        .thenCompose(read -> leases(this::run)
+                                .holderIn(keys, read.getResults(0))
+                                .thenApply(holder -> Optional.of(observed(last, read.getHeader(), holder)))))
                 .mapConcat(responses -> responses);
     }
 
     /** The observer's next state, and the response to send, if one is due. */
     private static Pair<Optional<Observed>, List<ObserveResponse>> observed(
-            Optional<Observed> last, TransactionResponse read) {
+            Optional<Observed> last, ResponseHeader header, Optional<Claim> claim) {
         var holder = ObserveResponse.newBuilder();
-        if (read.getResults(0).getExisted()) {
-            holder.setClaim(LockKeys.claimIn(read.getResults(0).getValue()));
-        }
+        claim.ifPresent(holder::setClaim);
         var response = holder.build();
         Optional<Observed> unchanged =
                 last.filter(known -> known.sent.equals(response) && known.nanosUntilProgress() > 0);
         long sentNanos = unchanged.map(Observed::sentNanos).orElseGet(System::nanoTime);
         return Pair.create(
-                Optional.of(new Observed(read.getHeader(), response, sentNanos)),
+                Optional.of(new Observed(header, response, sentNanos)),
                 unchanged.isPresent() ? List.of() : List.of(response));
     }
 }

@@ -12,7 +12,6 @@ import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
-import io.aitta.proto.v1.TransactionResult;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -21,15 +20,20 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The calls that wait for one lock on one node. They share one transaction at a time, and one wait for the next change of the
- * lock's key. Each transaction ends by reading both keys of the lock, and the next step follows from that {@link View} alone. So a
+ * lock's key. Each step ends by reading all keys of the lock, and the next step follows from that {@link LockView} alone. So a
  * missed change only delays a step, and only the node of the first waiter writes when the lock becomes free.
  *
  * <p>Nothing is retried here. If a transaction fails, all calls fail, and their clients repeat them with the same claims. The waiters
  * stay in the queue meanwhile. If the first waiter does not take a free lock, the others remove all waiters of its owner.
+ *
+ * <p>The same mechanism removes the waiters of a frozen client, each of which would otherwise block the lock for a lease. When a
+ * holder is overdue, the other calls of its client fail. A client that is alive repeats them, and so keeps their places.
  *
  * <p>Deterministic, and not thread-safe: all methods and callbacks must run one after the other.
  */
@@ -43,11 +47,17 @@ public final class LockWaiters {
      */
     static final int GRACE_READS = 30;
 
-    /** A held lock is read at least this often, so that a node that cannot reach the partition fails its calls. */
-    static final long RECHECK_NANOS = SECONDS.toNanos(5);
+    /** Like {@link #GRACE_READS}, for a client that has already had half a lease to repeat its call. */
+    private static final int SILENT_GRACE_READS = 10;
 
-    /** The lease of the waiters: the queue expires unless a node with waiters renews it. */
-    private static final long QUEUE_MILLIS = 60_000;
+    /**
+     * A held lock is read at least this often. A change request can be seconds late, as when its replica moves away, and the first
+     * waiter must still learn of a release well within the grace period.
+     */
+    static final long RECHECK_NANOS = SECONDS.toNanos(1);
+
+    /** The beginning of a claim's id that names its client: see lock.proto. */
+    private static final Pattern CLIENT = Pattern.compile("[0-9a-f]{16}_");
 
     /** The table, the clock and the timer. Callbacks must not run before their method has returned. */
     public interface Environment {
@@ -56,6 +66,12 @@ public final class LockWaiters {
 
         /** A short random word, without spaces. */
         String newOwner();
+
+        /** Whether the cluster version enables lease records. */
+        boolean hasLeaseRecords();
+
+        /** How often {@code _meta} has been recovered by force. */
+        int recoveries();
 
         void run(TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure);
 
@@ -82,6 +98,7 @@ public final class LockWaiters {
     /** One call. */
     public static final class Waiter {
         private final Claim claim;
+        private final String client;
         private final long waitNanos;
         private final Listener listener;
         private long begunNanos;
@@ -89,48 +106,47 @@ public final class LockWaiters {
         private boolean isAnnounced;
 
         private boolean isTold;
-        /** The version of a grant that no other call of the same client can know; 0 if there is none. */
+        /** The version of a lease record that no other call of the same client can rely on; 0 if there is none. */
+        private long ownLease;
+        /** The same for the claim in the lock's key. */
         private long ownGrant;
 
-        /** @param waitNanos {@link Long#MAX_VALUE} for no limit */
-        public Waiter(Claim claim, long waitNanos, Listener listener) {
+        /**
+         * @param connection stands for the client, unless the claim names one
+         * @param waitNanos {@link Long#MAX_VALUE} for no limit
+         */
+        public Waiter(Claim claim, String connection, long waitNanos, Listener listener) {
             this.claim = claim;
+            client = clientOf(claim).orElse(connection);
             this.waitNanos = waitNanos;
             this.listener = listener;
         }
     }
 
-    /**
-     * Both keys, as a transaction has left them.
-     *
-     * @param freeAtNanos when the holder's lease is over, if the key keeps this version
-     */
-    private record View(
-            ResponseHeader header,
-            TransactionResult holder,
-            Optional<Claim> claim,
-            long freeAtNanos,
-            TransactionResult queue,
-            WaitingLine line) {}
-
     private final LockKeys keys;
     private final Environment environment;
     /** By the ids of their claims, in the order of arrival. */
     private final Map<String, Waiter> waiters = new LinkedHashMap<>();
-    /** The versions of the grants that their calls did not deliver. */
-    private final Queue<Long> abandoned = new ArrayDeque<>();
+    /** The calls that have ended with a lease record or a grant that they did not deliver. */
+    private final Queue<Waiter> abandoned = new ArrayDeque<>();
 
     private String owner;
     /** Null before the first response, and after a failure. */
-    private @Nullable View view;
+    private @Nullable LockView view;
+    /** The last call that got the lock after waiting in the queue; null if there was none. */
+    private @Nullable Waiter granted;
+    /** The last holder that was overdue; null if there was none. */
+    private @Nullable Claim overdue;
 
     private boolean isBusy;
     /** Cancels the current wait for a change; null if there is none. */
     private @Nullable Runnable sleep;
     /** Counts the waits, to ignore the callback of a cancelled one. */
     private int sleeps;
-    /** How many views in a row have shown a free lock and the same first waiter. */
+    /** How many views in a row have shown a free lock and the same first waiter, not counting those in quick succession. */
     private int idleReads;
+
+    private long idleReadNanos;
     /** Only the node that has appended last shortens the queue, and only tries once. */
     private boolean hasAppended;
 
@@ -158,10 +174,14 @@ public final class LockWaiters {
     }
 
     private void abandonGrantOf(Waiter waiter) {
-        if (waiter.ownGrant != 0) {
-            abandoned.add(waiter.ownGrant);
-            waiter.ownGrant = 0;
+        if (waiter.ownLease != 0 || waiter.ownGrant != 0) {
+            abandoned.add(waiter);
         }
+    }
+
+    private static Optional<String> clientOf(Claim claim) {
+        var client = CLIENT.matcher(claim.getId());
+        return client.lookingAt() ? Optional.of(client.group()) : Optional.empty();
     }
 
     // ---- the next step ------------------------------------------------------------------------------------------
@@ -171,47 +191,61 @@ public final class LockWaiters {
             return;
         }
         wakeUp();
-        Long grant = abandoned.poll();
-        View known = view;
-        if (grant != null) {
-            // By its version, and not by its claim: another call of the client may have taken the claim over and
-            // delivered it.
-            var release = keys.transaction()
-                    .addCompares(LockKeys.hasVersion(keys.key(), grant))
-                    .addThenOperations(LockKeys.delete(keys.key()));
-            send(release, null, "");
+        Waiter ended = abandoned.poll();
+        LockView known = view;
+        if (ended != null) {
+            giveBack(ended);
         } else if (known != null) {
             proceedFrom(known);
         } else if (!waiters.isEmpty()) {
             var ifUncontended = keys.transaction()
                     .addCompares(LockKeys.hasVersion(keys.key(), 0))
                     .addCompares(LockKeys.hasVersion(keys.queueKey(), 0));
-            send(ifUncontended, waiters.values().iterator().next(), "");
+            if (environment.hasLeaseRecords()) {
+                send(ifUncontended, "", response -> {});
+            } else {
+                writeClaim(ifUncontended, waiters.values().iterator().next(), false, false);
+            }
         }
     }
 
-    private void proceedFrom(View known) {
+    /** By their versions, and not by the claim: another call of the client may have taken the claim over and delivered it. */
+    private void giveBack(Waiter ended) {
+        var removal = ended.ownGrant == 0 ? keys.transaction() : keys.removal(ended.ownGrant);
+        long lease = ended.ownLease;
+        ended.ownLease = 0;
+        ended.ownGrant = 0;
+        Runnable removeClaim = () -> send(removal, changes(null), response -> {});
+        if (lease == 0) {
+            removeClaim.run();
+        } else {
+            run(keys.lease().removal(lease), response -> removeClaim.run());
+        }
+    }
+
+    private void proceedFrom(LockView known) {
         Waiter next = nextHolder(known);
-        if (next != null) {
-            var ifUnchanged =
-                    keys.transaction().addCompares(LockKeys.hasVersion(keys.key(), known.holder.getVersion()));
-            // The versions of a table that was dropped and created again repeat.
-            known.claim.ifPresent(claim -> ifUnchanged.addCompares(keys.isHeldBy(claim)));
-            send(ifUnchanged, next, "");
-        } else if (idleReads >= GRACE_READS) {
+        Optional<String> firstOwner = known.line().first().flatMap(known.line()::ownerOf);
+        if (nanosUntilOverdue(known) <= 0) {
+            challenge(known, known.holder().claim().orElseThrow());
+        } else if (next != null) {
+            take(known, next);
+        } else if (idleReads
+                >= (firstOwner.equals(Optional.of(WaitingLine.SILENT)) ? SILENT_GRACE_READS : GRACE_READS)) {
             idleReads = 0;
-            String failed = known.line.first().flatMap(known.line::ownerOf).orElseThrow();
-            send(keys.transaction(), null, WaitingLine.leave(WaitingLine.ANY, failed));
-        } else if (!changes(null).isEmpty() || needsRenewal(known) || hasUnannounced()) {
-            send(keys.transaction(), null, "");
-        } else if (hasAppended && known.queue.getExisted() && known.line.isWorthShortening()) {
+            // The first waiter may just have taken the lock, and then the others of its node must stay.
+            String leave = WaitingLine.leave(WaitingLine.ANY, firstOwner.orElseThrow());
+            send(ifQueueIsUnchanged(known), leave + changes(null), response -> {});
+        } else if (!changes(null).isEmpty() || hasExpiringQueue(known) || hasUnannounced()) {
+            update();
+        } else if (hasAppended && known.queue().getExisted() && known.line().isWorthShortening()) {
             shorten(known);
         } else if (!waiters.isEmpty()) {
             int number = sleeps;
-            sleep = environment.awaitChange(known.header, delayNanos(known), () -> {
+            sleep = environment.awaitChange(known.header(), delayNanos(known), () -> {
                 if (number == sleeps) {
                     wakeUp();
-                    send(keys.transaction(), null, "");
+                    update();
                 }
             });
         }
@@ -226,45 +260,62 @@ public final class LockWaiters {
     }
 
     /** The local waiter that may write its claim; null if there is none. */
-    private @Nullable Waiter nextHolder(View known) {
+    private @Nullable Waiter nextHolder(LockView known) {
         // A claim that holds the lock already has lost a response. Writing it again gives it a new lease and a new
         // token.
-        Waiter holding = known.claim.map(claim -> waiters.get(claim.getId())).orElse(null);
-        if (holding != null && isHeldBy(known, holding)) {
-            return holding;
-        } else if (!isFree(known) || waiters.isEmpty()) {
-            return null;
+        Waiter next =
+                known.holder().claim().map(claim -> waiters.get(claim.getId())).orElse(null);
+        if (next == null || !known.isHeldBy(next.claim)) {
+            // An empty queue proves nothing if it was read before the call began.
+            Optional<String> first = known.line().first();
+            next = first.isPresent()
+                    ? waiters.get(first.get())
+                    : waiters.values().stream()
+                            .findFirst()
+                            .filter(waiter -> waiter.isAnnounced)
+                            .orElse(null);
         }
-        Optional<String> first = known.line.first();
-        return first.isPresent()
-                ? waiters.get(first.get())
-                : waiters.values().iterator().next();
+        return next != null && isFreeFor(known, next) ? next : null;
     }
 
-    private static boolean isHeldBy(@Nullable View known, Waiter waiter) {
-        return known != null && known.claim.equals(Optional.of(waiter.claim));
+    private boolean isFreeFor(LockView known, Waiter waiter) {
+        return known.isFreeFor(waiter.claim, environment.nanos());
     }
 
-    private boolean isFree(View known) {
-        return environment.nanos() - known.freeAtNanos >= 0;
+    private boolean isFree(LockView known) {
+        return !waiters.isEmpty() && waiters.values().stream().allMatch(waiter -> isFreeFor(known, waiter));
     }
 
     private boolean hasUnannounced() {
         return waiters.values().stream().anyMatch(waiter -> !waiter.isAnnounced);
     }
 
-    private boolean needsRenewal(View known) {
-        return !waiters.isEmpty() && known.queue.getExisted() && known.queue.getRemainingMillis() < QUEUE_MILLIS / 2;
+    /** A node of release 0.6.0 gives the queue a time to live. */
+    private boolean hasExpiringQueue(LockView known) {
+        return !waiters.isEmpty() && known.queue().hasRemainingMillis();
     }
 
-    private long delayNanos(View known) {
-        if (isFree(known)) {
+    /** {@link Long#MAX_VALUE} if there is no holder, or no need to {@link #challenge} its client. */
+    private long nanosUntilOverdue(LockView known) {
+        var holder = known.holder();
+        return waiters.isEmpty() || holder.blocksMillis() == 0 || overdue != null && holder.has(overdue)
+                ? Long.MAX_VALUE
+                : holder.nanosUntilOverdue(environment.nanos());
+    }
+
+    private long delayNanos(LockView known) {
+        // No change of the lock's key announces the end of a lease whose claim has been deleted.
+        if (isFree(known) || !known.key().claim().equals(known.holder().claim())) {
             return POLL_NANOS;
         }
         long now = environment.nanos();
-        long delay = Math.min(RECHECK_NANOS, known.freeAtNanos - now);
+        long untilFree = Math.max(known.key().nanosUntilFree(now), known.lease().nanosUntilFree(now));
+        long delay =
+                Math.min(nanosUntilOverdue(known), untilFree > 0 ? Math.min(untilFree, RECHECK_NANOS) : POLL_NANOS);
         for (Waiter waiter : waiters.values()) {
-            delay = Math.min(delay, waiter.waitNanos - (now - waiter.begunNanos));
+            if (!isFreeFor(known, waiter)) {
+                delay = Math.min(delay, waiter.waitNanos - (now - waiter.begunNanos));
+            }
         }
         return Math.max(0, delay);
     }
@@ -277,45 +328,117 @@ public final class LockWaiters {
      * @param holder a waiter that gets the lock in the same transaction; null if there is none
      */
     private String changes(@Nullable Waiter holder) {
-        WaitingLine line = view == null ? new WaitingLine("") : view.line;
+        WaitingLine line = view == null ? new WaitingLine("") : view.line();
         var lines = new StringBuilder();
         line.idsOf(owner).stream()
                 .filter(id -> !waiters.containsKey(id))
                 .forEach(id -> lines.append(WaitingLine.leave(id, owner)));
         waiters.forEach((id, waiter) -> {
-            boolean isQueued = line.ownerOf(id).isPresent();
+            Optional<String> place = line.ownerOf(id);
+            boolean isOwned = place.isPresent() && !place.get().equals(WaitingLine.SILENT);
             if (waiter == holder) {
-                lines.append(isQueued ? WaitingLine.leave(id, WaitingLine.ANY) : "");
-            } else if (waiter.waitNanos > 0 && !(isQueued && waiter.isAnnounced)) {
+                lines.append(place.isPresent() ? WaitingLine.leave(id, WaitingLine.ANY) : "");
+            } else if (waiter.waitNanos > 0 && !(isOwned && waiter.isAnnounced)) {
                 lines.append(WaitingLine.join(id, owner));
             }
         });
         return lines.toString();
     }
 
+    private void update() {
+        send(keys.transaction(), changes(null), response -> {});
+    }
+
+    /** Writes the lease record, and then the claim. */
+    private void take(LockView known, Waiter next) {
+        var ifUnchanged = ifUnchanged(keys, known.key());
+        boolean isTakeover = known.isHeldBy(next.claim)
+                && (next.ownLease == 0 || next.ownLease != known.lease().version());
+        if (!environment.hasLeaseRecords()) {
+            writeClaim(ifUnchanged, next, false, isTakeover);
+            return;
+        }
+        var lease = keys.lease();
+        run(ifUnchanged(lease, known.lease()).addThenOperations(lease.write(next.claim, true)), written -> {
+            next.ownLease = isTakeover ? 0 : written.getVersion();
+            if (waiters.get(next.claim.getId()) != next) {
+                abandonGrantOf(next);
+                update();
+            } else if (written.getSucceeded()) {
+                writeClaim(ifUnchanged, next, true, isTakeover);
+            } else {
+                update();
+            }
+        });
+    }
+
+    private static TransactionRequest.Builder ifUnchanged(LockKeys keys, LockView.Holding known) {
+        var ifUnchanged = keys.transaction().addCompares(LockKeys.hasVersion(keys.key(), known.version()));
+        // Before cluster version 7, the versions of a table that was dropped and created again repeat.
+        known.claim().ifPresent(claim -> ifUnchanged.addCompares(keys.isHeldBy(claim)));
+        return ifUnchanged;
+    }
+
+    private TransactionRequest.Builder ifQueueIsUnchanged(LockView known) {
+        return keys.transaction()
+                .addCompares(LockKeys.hasVersion(keys.queueKey(), known.queue().getVersion()));
+    }
+
+    /**
+     * @param isTakeover whether the claim had the lock before. Another call may then have delivered that grant to the client, so
+     *     this call must not release the lock if it is cancelled
+     */
+    private void writeClaim(TransactionRequest.Builder request, Waiter holder, boolean hasLease, boolean isTakeover) {
+        send(request.addThenOperations(keys.write(holder.claim, hasLease)), changes(holder), response -> {
+            if (response.getSucceeded()) {
+                holder.ownGrant = isTakeover ? 0 : response.getVersion();
+                grant(holder, response.getVersion());
+            }
+        });
+    }
+
+    /**
+     * Fails the calls that may be as silent as the holder. A client whose claims do not name it can have many connections, so
+     * after a second overdue holder, all calls fail.
+     */
+    private void challenge(LockView known, Claim holder) {
+        Optional<String> client =
+                granted != null && granted.claim.equals(holder) ? Optional.of(granted.client) : clientOf(holder);
+        List<Waiter> suspects = waiters.values().stream()
+                .filter(waiter -> known.line().ownerOf(waiter.claim.getId()).equals(Optional.of(owner)))
+                .filter(waiter -> overdue != null || client.equals(Optional.of(waiter.client)))
+                .toList();
+        overdue = holder;
+        String lines = suspects.stream()
+                .map(waiter -> WaitingLine.join(waiter.claim.getId(), WaitingLine.SILENT))
+                .collect(Collectors.joining());
+        send(keys.transaction(), changes(null) + lines, response -> {
+            for (Waiter waiter : suspects) {
+                if (waiters.remove(waiter.claim.getId(), waiter)) {
+                    waiter.listener.onFailure(
+                            ApiException.of(
+                                    ErrorReason.OVERLOADED,
+                                    "the lock's holder has fallen silent; repeat the call with the same claim to keep its place"));
+                }
+            }
+        });
+    }
+
     /**
      * Sends a transaction that also updates the queue, whether or not its compares hold.
      *
-     * @param holder gets the lock if the compares hold; null if nobody does
-     * @param moreLines further changes of the queue
+     * @param lines the changes of the queue if the compares hold
      */
-    private void send(TransactionRequest.Builder request, @Nullable Waiter holder, String moreLines) {
-        if (holder != null) {
-            request.addThenOperations(keys.write(holder.claim));
-        }
-        String ifSucceeded = moreLines + changes(holder);
-        String otherwise = moreLines + changes(null);
-        request.addAllThenOperations(append(ifSucceeded));
+    private void send(TransactionRequest.Builder request, String lines, Consumer<TransactionResponse> then) {
+        String otherwise = changes(null);
+        request.addAllThenOperations(append(lines));
         if (request.getComparesCount() > 0) {
             request.addAllElseOperations(append(otherwise));
         }
         waiters.values().forEach(waiter -> waiter.isAnnounced = true);
-        boolean isTakeover = holder != null && isHeldBy(view, holder);
-        run(request, response -> {
-            hasAppended = !(response.getSucceeded() ? ifSucceeded : otherwise).isEmpty();
-            if (holder != null && response.getSucceeded()) {
-                grant(holder, response.getVersion(), isTakeover);
-            }
+        runAndRead(request, response -> {
+            hasAppended = !(response.getSucceeded() ? lines : otherwise).isEmpty();
+            then.accept(response);
         });
     }
 
@@ -327,56 +450,51 @@ public final class LockWaiters {
                     .setValue(ByteString.copyFromUtf8(lines));
             operations.add(TransactionOperation.newBuilder().setAppend(append).build());
         }
-        View known = view;
-        if (known != null && known.queue.getExisted() ? needsRenewal(known) : !lines.isEmpty()) {
-            var expire = TransactionOperation.Expire.newBuilder()
-                    .setKey(keys.queueKey())
-                    .setTimeToLiveMillis(QUEUE_MILLIS);
-            operations.add(TransactionOperation.newBuilder().setExpire(expire).build());
+        // A new key gets the table's default time to live.
+        if (!lines.isEmpty() || view != null && hasExpiringQueue(view)) {
+            var persist = TransactionOperation.Persist.newBuilder().setKey(keys.queueKey());
+            operations.add(TransactionOperation.newBuilder().setPersist(persist).build());
         }
         return operations;
     }
 
-    private void shorten(View known) {
-        String history = known.line.shortest();
-        var set = TransactionOperation.Set.newBuilder()
-                .setKey(keys.queueKey())
-                .setValue(ByteString.copyFromUtf8(history))
-                .setTimeToLiveMillis(QUEUE_MILLIS);
-        var ifUnchanged = keys.transaction()
-                .addCompares(LockKeys.hasVersion(keys.queueKey(), known.queue.getVersion()))
-                .addThenOperations(
-                        history.isEmpty()
-                                ? LockKeys.delete(keys.queueKey())
-                                : TransactionOperation.newBuilder().setSet(set).build());
-        run(ifUnchanged, response -> hasAppended = false);
+    private void shorten(LockView known) {
+        var history = ByteString.copyFromUtf8(known.line().shortest());
+        var replace = history.isEmpty() ? LockKeys.delete(keys.queueKey()) : LockKeys.set(keys.queueKey(), history, 0);
+        runAndRead(ifQueueIsUnchanged(known).addThenOperations(replace), response -> hasAppended = false);
     }
 
-    private void run(TransactionRequest.Builder request, Consumer<TransactionResponse> then) {
+    /** Runs the last transaction of a step, and reads the next view. */
+    private void runAndRead(TransactionRequest.Builder request, Consumer<TransactionResponse> then) {
         var reads = List.of(LockKeys.get(keys.key()), LockKeys.get(keys.queueKey()));
         request.addAllThenOperations(reads);
         if (request.getComparesCount() > 0) {
             request.addAllElseOperations(reads);
         }
+        run(request, response -> {
+            then.accept(response);
+            if (!environment.hasLeaseRecords()) {
+                onResponse(response, null);
+                return;
+            }
+            var read = keys.lease().read();
+            if (environment.recoveries() > 0) {
+                read.addThenOperations(LockKeys.get(LeaseReaper.ageKey(environment.recoveries())));
+            }
+            run(read, meta -> onResponse(response, meta));
+        });
+    }
+
+    private void run(TransactionRequest.Builder request, Consumer<TransactionResponse> then) {
         isBusy = true;
-        environment.run(
-                request.build(),
-                response -> {
-                    then.accept(response);
-                    onResponse(response);
-                },
-                this::fail);
+        environment.run(request.build(), then, this::fail);
     }
 
     // ---- responses ----------------------------------------------------------------------------------------------
 
-    /**
-     * @param isTakeover whether the claim had the lock before. Another call may then have delivered that grant to the client, so
-     *     this call must not release the lock if it is cancelled
-     */
-    private void grant(Waiter waiter, long version, boolean isTakeover) {
-        waiter.ownGrant = isTakeover ? 0 : version;
+    private void grant(Waiter waiter, long version) {
         if (waiters.remove(waiter.claim.getId(), waiter)) {
+            granted = waiter.isTold ? waiter : null;
             waiter.listener.onAcquired(AcquireResponse.newBuilder()
                     .setAcquired(true)
                     .setToken(version)
@@ -387,18 +505,25 @@ public final class LockWaiters {
         }
     }
 
-    private void onResponse(TransactionResponse response) {
-        View known;
+    private void onResponse(TransactionResponse table, @Nullable TransactionResponse meta) {
+        long now = environment.nanos();
+        LockView known;
         try {
-            known = viewOf(response);
+            known = LockView.of(table, meta, view, now);
         } catch (ApiException notALock) {
             fail(notALock);
             return;
         }
-        boolean isSameFirst = view != null && view.line.first().equals(known.line.first());
+        boolean isSameFirst =
+                view != null && view.line().first().equals(known.line().first());
         view = known;
-        boolean isIdle = isFree(known) && known.line.first().isPresent() && !waiters.isEmpty();
-        idleReads = isIdle && isSameFirst ? idleReads + 1 : 0;
+        if (!isSameFirst || known.line().first().isEmpty() || !isFree(known)) {
+            idleReads = 0;
+            idleReadNanos = now;
+        } else if (now - idleReadNanos >= POLL_NANOS) {
+            idleReads++;
+            idleReadNanos = now;
+        }
         for (Waiter waiter : List.copyOf(waiters.values())) {
             tell(waiter, known);
         }
@@ -410,37 +535,15 @@ public final class LockWaiters {
      * A call does not time out while the lock is free. Otherwise clients that wait for less than the grace period would never
      * get past the waiter of a failed node.
      */
-    private void tell(Waiter waiter, View known) {
+    private void tell(Waiter waiter, LockView known) {
         boolean isLate = environment.nanos() - waiter.begunNanos >= waiter.waitNanos;
-        if (isLate && waiter.isAnnounced && !isFree(known) && !isHeldBy(known, waiter)) {
+        if (isLate && waiter.isAnnounced && !isFreeFor(known, waiter)) {
             waiters.remove(waiter.claim.getId());
             waiter.listener.onTimeout();
-        } else if (!waiter.isTold && known.line.ownerOf(waiter.claim.getId()).isPresent()) {
+        } else if (!waiter.isTold && known.line().ownerOf(waiter.claim.getId()).isPresent()) {
             waiter.isTold = true;
             waiter.listener.onWaiting();
         }
-    }
-
-    private View viewOf(TransactionResponse response) {
-        TransactionResult holder = response.getResults(response.getResultsCount() - 2);
-        TransactionResult queue = response.getResults(response.getResultsCount() - 1);
-        Optional<Claim> claim =
-                holder.getExisted() ? Optional.of(LockKeys.claimIn(holder.getValue())) : Optional.empty();
-        View before = view;
-        // The lease counts from this response, which is later than the time at which the holder has sent its write.
-        long freeAtNanos =
-                before != null && before.holder.getVersion() == holder.getVersion() && before.claim.equals(claim)
-                        ? before.freeAtNanos
-                        : environment.nanos()
-                                + MILLISECONDS.toNanos(
-                                        claim.map(Claim::getLeaseMillis).orElse(0L));
-        return new View(
-                response.getHeader(),
-                holder,
-                claim,
-                freeAtNanos,
-                queue,
-                new WaitingLine(queue.getValue().toStringUtf8()));
     }
 
     /** The new owner leaves the places of the failed calls alone, so their clients can still take them over. */
@@ -450,7 +553,11 @@ public final class LockWaiters {
         owner = environment.newOwner();
         view = null;
         idleReads = 0;
-        failed.forEach(waiter -> waiter.listener.onFailure(error));
+        for (Waiter waiter : failed) {
+            // Its claim may have been written, and so have left the queue. The record keeps its turn.
+            waiter.ownLease = 0;
+            waiter.listener.onFailure(error);
+        }
         isBusy = false;
         proceed();
     }

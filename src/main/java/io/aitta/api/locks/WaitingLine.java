@@ -21,6 +21,9 @@ import java.util.stream.Collectors;
 final class WaitingLine {
     static final String ANY = "*";
 
+    /** The owner of the waiters whose clients were asked to repeat their calls, and have not done so yet. */
+    static final String SILENT = "silent";
+
     /** A history is rewritten when it has this many lines more than twice its waiters. */
     private static final int SLACK_LINES = 32;
 

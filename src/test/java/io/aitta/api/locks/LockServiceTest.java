@@ -9,7 +9,10 @@ import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
+import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Claim;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.LockingGrpc;
@@ -18,21 +21,27 @@ import io.aitta.proto.v1.ObserveResponse;
 import io.aitta.proto.v1.ReleaseRequest;
 import io.aitta.proto.v1.RenewRequest;
 import io.aitta.proto.v1.RenewResponse;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.testkit.AittaExtension;
 import io.grpc.Context;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Plain stubs use the locks of a real node. */
@@ -42,22 +51,31 @@ class LockServiceTest {
     @RegisterExtension
     static final AittaExtension aitta = AittaExtension.inProcess().shared();
 
+    private final List<ManagedChannel> channels = new ArrayList<>();
     private ManagedChannel channel;
     private AittaTable table;
     private String key = "lock";
 
     @BeforeEach
     void connect() {
-        channel = Grpc.newChannelBuilderForAddress(
-                        aitta.endpoint().host(), aitta.endpoint().port(), InsecureChannelCredentials.create())
-                .build();
+        channel = newChannel();
         table = aitta.createTable(2);
         table.flush().await();
     }
 
+    private ManagedChannel newChannel() {
+        var opened = Grpc.newChannelBuilderForAddress(
+                        aitta.endpoint().host(), aitta.endpoint().port(), InsecureChannelCredentials.create())
+                .build();
+        channels.add(opened);
+        return opened;
+    }
+
     @AfterEach
     void close() throws InterruptedException {
-        channel.shutdownNow().awaitTermination(20, TimeUnit.SECONDS);
+        for (var opened : channels) {
+            opened.shutdownNow().awaitTermination(20, TimeUnit.SECONDS);
+        }
     }
 
     @Test
@@ -176,6 +194,7 @@ class LockServiceTest {
     void aClientOfTheLastReleaseAndTheServiceExcludeEachOther() {
         table.set(key, "lock 0f8fad5b-d9cb-469f-a165-70867728950e 3600000ms old")
                 .await();
+        table.expire(key, Duration.ofHours(2)).await();
         var call = waiting(claim("new"));
         table.delete(key).await();
 
@@ -184,12 +203,116 @@ class LockServiceTest {
     }
 
     @Test
-    void anObserverSeesEachHolder() {
-        var holders = locking()
-                .observe(ObserveRequest.newBuilder()
-                        .setTable(table.name())
-                        .setKey(copyFromUtf8(key))
+    void aLockFromBeforeTheUpgradeGetsALeaseRecordAtItsNextRenewal() {
+        table.set(key, LockKeys.textOf(claim("old")).toStringUtf8()).await();
+        table.expire(key, Duration.ofHours(2)).await();
+
+        assertThat(renew(claim("old")).getHeld()).isTrue();
+        table.flush().await();
+
+        assertThat(granted(acquire(claim("next"), 0))).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"flush", "delete", "older claim", "drop"})
+    void aLockWhoseKeyIsGoneIsFreeOnlyWhenItsHolderKnows(String how) {
+        granted(acquire(claim("first"))).orElseThrow();
+        switch (how) {
+            case "flush" -> table.flush().await();
+            case "delete" -> table.delete(key).await();
+            case "older claim" -> table.set(key, "lock older 1000ms ").await();
+            default -> {
+                var admin = aitta.client().admin();
+                admin.dropTable(
+                        DropTableRequest.newBuilder().setName(table.name()).build());
+                admin.createTable(
+                        CreateTableRequest.newBuilder().setName(table.name()).build());
+            }
+        }
+
+        assertThat(granted(acquire(claim("early"), 0))).isEmpty();
+        var next = waiting(claim("next"));
+        assertThat(renew(claim("first")).getHeld()).isFalse();
+        release(claim("first"));
+        assertThat(granted(next)).isPresent();
+    }
+
+    @Test
+    void aRestoredClaimWhoseLeaseIsOverBlocksNobody() {
+        granted(acquire(claim("first"))).orElseThrow();
+        String backup = table.get(key).await().orElseThrow().utf8();
+        release(claim("first"));
+        table.set(key, backup).await();
+
+        assertThat(renew(claim("first")).getHeld()).isFalse();
+        assertThat(observe().next().hasClaim()).isFalse();
+        assertThat(granted(acquire(claim("next"), 0))).isPresent();
+    }
+
+    @Test
+    void noKeyOfALockExpiresByTheWallClock() {
+        var options = TableOptions.newBuilder().setDefaultTimeToLiveMillis(HOUR);
+        aitta.client()
+                .admin()
+                .alterTable(AlterTableRequest.newBuilder()
+                        .setName(table.name())
+                        .setOptions(options)
                         .build());
+        granted(acquire(claim("first"))).orElseThrow();
+        waiting(claim("next"));
+        renew(claim("first"));
+
+        var keys = new LockKeys(table.name(), copyFromUtf8(key));
+        var read = keys.read().addThenOperations(LockKeys.get(keys.queueKey()));
+        assertThat(KvGrpc.newBlockingStub(channel).transaction(read.build()).getResultsList())
+                .allMatch(found -> found.getExisted() && !found.hasRemainingMillis());
+    }
+
+    @Test
+    @Tag("slow")
+    void theLockOfACrashedHolderIsRemovedThoughNobodyWaits() {
+        granted(acquire(claim("crashed").toBuilder().setLeaseMillis(1_000).build()))
+                .orElseThrow();
+
+        awaitNoKeys();
+        assertThat(granted(acquire(claim("next"), 0))).isPresent();
+    }
+
+    /** The frozen client is known by its claims' ids, by its connection, or not at all. */
+    @ParameterizedTest
+    @CsvSource({"0123456789abcdef_, true, 1", "any, false, 1", "any, true, 2"})
+    @Tag("slow")
+    void aFrozenClientGetsFewGrantsHoweverManyWaitersItHas(String prefix, boolean hasManyConnections, int grants) {
+        granted(acquire(claim("first"))).orElseThrow();
+        var frozen = new ArrayList<Iterator<AcquireResponse>>();
+        for (int i = 0; i < 6; i++) {
+            if (i == 0 || hasManyConnections) {
+                channel = newChannel();
+            }
+            frozen.add(
+                    waiting(claim(prefix + i).toBuilder().setLeaseMillis(1_000).build()));
+        }
+        channel = newChannel();
+        var live = waiting(claim("live"));
+        release(claim("first"));
+
+        assertThat(isGranted(live) || isGranted(acquire(claim("live")))).isTrue();
+        assertThat(frozen).filteredOn(LockServiceTest::isGranted).hasSize(grants);
+    }
+
+    /** False if the node asks for the call to be repeated. */
+    private static boolean isGranted(Iterator<AcquireResponse> call) {
+        try {
+            return granted(call).isPresent();
+        } catch (StatusRuntimeException failure) {
+            assertThat(failure).hasMessageContaining("RESOURCE_EXHAUSTED").hasMessageContaining("repeat the call");
+            return false;
+        }
+    }
+
+    @Test
+    void anObserverSeesEachHolder() {
+        var holders = observe();
         assertThat(holders.next().hasClaim()).isFalse();
         granted(acquire(claim("leader"))).orElseThrow();
         assertThat(nextOtherThan(ObserveResponse.getDefaultInstance(), holders).getClaim())
@@ -210,6 +333,14 @@ class LockServiceTest {
         assertThatThrownBy(
                         () -> renew(claim("a").toBuilder().setLeaseMillis(999).build()))
                 .hasMessageContaining("between one second and one day");
+    }
+
+    private Iterator<ObserveResponse> observe() {
+        return locking()
+                .observe(ObserveRequest.newBuilder()
+                        .setTable(table.name())
+                        .setKey(copyFromUtf8(key))
+                        .build());
     }
 
     private static ObserveResponse nextOtherThan(ObserveResponse known, Iterator<ObserveResponse> holders) {

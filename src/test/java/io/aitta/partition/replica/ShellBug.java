@@ -69,6 +69,14 @@ enum ShellBug {
     LEASE_ENDS_EARLY(null),
     /** A call that was cancelled does not release the grant that it has not delivered. */
     CANCELLED_CALL_KEEPS_LOCK(null),
+    /** Waiters measure a lease by the wall clock. */
+    LEASE_BY_WALL_CLOCK(null),
+    /** The keys of a lock have a time to live. */
+    LOCK_KEYS_EXPIRE(null),
+    /** A lock has no lease record, so it is free as soon as its key is gone. */
+    LOCK_ENDS_WITH_ITS_KEY(null),
+    /** A node whose change request is late learns of a release only after the grace period. */
+    FIRST_WAITER_OVERSLEEPS(null),
     /** Such a call releases the lock although another call has been granted it since. */
     CANCELLED_CALL_RELEASES_LATER_GRANT(null);
 

@@ -4,41 +4,70 @@ import static io.aitta.sim.World.MILLI;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.api.locks.LeaseReaper;
+import io.aitta.api.locks.Leases;
 import io.aitta.api.locks.LockKeys;
 import io.aitta.api.locks.LockWaiters;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
+import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RenewResponse;
 import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
+import io.aitta.proto.v1.TransactionResult;
+import io.aitta.storage.rocksdb.ReplicaStore.Row;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
  * Clients of a {@link ShellWorld} that compete for one lock by the steps of lock.proto, through the real {@link LockWaiters} of
  * any node. They lose responses, cancel calls, repeat calls while the first one still waits, and crash with the lock. Two must never
- * believe that they hold the lock, tokens must rise, and in the end a cancelled call must leave no lock behind.
+ * believe that they hold the lock, by the true time, tokens must rise, and in the end a cancelled call must leave no lock behind.
+ *
+ * <p>In a world without trouble, the clients do not fail either, and no waiter may be overtaken by one that came after it had its place.
  */
 final class ShellLocks {
     private static final int CLIENTS = 5;
-    private static final long LEASE_MILLIS = 1_000;
-    private static final long FIFTH = LEASE_MILLIS * MILLI / 5;
+
+    /** What else happens to the lock. */
+    private enum Disturbance {
+        /** A holder must then keep the lock for its whole lease. */
+        NONE,
+        /** Its keys are flushed, or replaced by earlier values as in a restore. */
+        WIPES,
+        /** The nodes begin without lease records, and learn of the finalized upgrade at different times. */
+        UPGRADE
+    }
 
     private final ShellWorld world;
     private final LockKeys keys = new LockKeys(ShellOrchestrator.TABLE, ByteString.copyFromUtf8("the-lock"));
     private final Map<ShellProcess, LockWaiters> waiters = new IdentityHashMap<>();
+    private final Map<ShellProcess, LeaseReaper> reapers = new IdentityHashMap<>();
+    private final Map<NodeId, Long> upgradeNanos = new HashMap<>();
     private final List<Client> clients;
+    private final Disturbance disturbance;
+    private final long leaseMillis;
+    private final long fifth;
+
+    /** Writes what the lock's keys had at some earlier time. */
+    private TransactionRequest backup;
+
     private int names;
     private long lastToken;
     private long lastTransactionNanos;
@@ -49,10 +78,100 @@ final class ShellLocks {
     ShellLocks(ShellWorld world) {
         this.world = world;
         clients = IntStream.range(0, CLIENTS).mapToObj(unused -> new Client()).toList();
+        // A short lease would wake the first waiter in time, whatever else is late.
+        leaseMillis = world.hasTrouble ? 1_000 : 10_000;
+        fifth = leaseMillis * MILLI / 5;
+        if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
+            disturbance = Disturbance.WIPES;
+        } else if (world.planted != ShellBug.NONE || !world.hasTrouble) {
+            disturbance = Disturbance.NONE;
+        } else {
+            var any = world.pick(List.of(Disturbance.values()));
+            // Without lease records, claims expire by the wall clock.
+            disturbance = any == Disturbance.UPGRADE && world.clocks.faults != ShellClocks.Faults.NONE
+                    ? Disturbance.WIPES
+                    : any;
+        }
+    }
+
+    /** Gives a world what its planted bug needs. */
+    static void prepare(ShellWorld world) {
+        world.hasOnlyLocks = world.planted.compareTo(ShellBug.CLAIM_IS_UNCONDITIONAL) >= 0
+                && world.planted.compareTo(ShellBug.CANCELLED_CALL_RELEASES_LATER_GRANT) <= 0;
+        if (world.planted == ShellBug.LEASE_BY_WALL_CLOCK || world.planted == ShellBug.LOCK_KEYS_EXPIRE) {
+            world.clocks.faults = ShellClocks.Faults.ALL_STEP;
+        }
+        if (world.planted == ShellBug.FIRST_WAITER_OVERSLEEPS || world.planted == ShellBug.LOCK_KEYS_EXPIRE) {
+            world.hasTrouble = false;
+        }
     }
 
     void begin() {
+        world.trace("the lock's disturbance: %s", disturbance);
+        long finalizedNanos = world.random.nextLong(6_000 * MILLI);
+        for (NodeId node : world.ids()) {
+            upgradeNanos.put(
+                    node, disturbance == Disturbance.UPGRADE ? finalizedNanos + world.random.nextLong(500 * MILLI) : 0);
+        }
+        if (disturbance == Disturbance.WIPES) {
+            world.repeat(() -> world.random.nextLong(600 * MILLI), () -> !world.isQuiet(), () -> atAnyNode(this::wipe));
+        }
+        world.repeat(() -> fifth / 2, () -> !isStopped, () -> atAnyNode(this::reap));
         clients.forEach(Client::beginClaim);
+    }
+
+    private void atAnyNode(Consumer<ShellProcess> action) {
+        var node = world.pick(List.copyOf(world.nodes()));
+        if (node.isUp()) {
+            action.accept(node.process().orElseThrow());
+        }
+    }
+
+    private void wipe(ShellProcess process) {
+        var both = List.of(keys.key(), keys.queueKey());
+        var flush = reading(keys.table(), both);
+        both.forEach(key -> flush.addThenOperationsBuilder().getDeleteBuilder().setKey(key));
+        boolean isRestore = backup != null && world.chance(0.5);
+        world.trace(isRestore ? "the lock is restored" : "the lock is flushed");
+        if (isRestore) {
+            run(process, backup);
+            return;
+        }
+        run(process, flush.build()).thenAccept(flushed -> {
+            var restore = flush.clone();
+            for (int i = 0; i < both.size(); i++) {
+                if (flushed.getResults(i).getExisted()) {
+                    restore.addThenOperationsBuilder()
+                            .getSetBuilder()
+                            .setKey(both.get(i))
+                            .setValue(flushed.getResults(i).getValue());
+                }
+            }
+            backup = restore.build();
+        });
+    }
+
+    private void reap(ShellProcess process) {
+        var lease = keys.lease();
+        run(process, reading(lease.table(), List.of(lease.key())).build()).thenAccept(read -> {
+            var rows = read.getResultsList().stream()
+                    .filter(TransactionResult::getExisted)
+                    .map(found ->
+                            new Row(lease.key(), new Value(found.getValue().toByteArray(), found.getVersion(), 0)))
+                    .toList();
+            reapers.computeIfAbsent(process, first -> new LeaseReaper())
+                    .reap(rows, new Node(process).nanos(), 0, leasesAt(process));
+        });
+    }
+
+    private static TransactionRequest.Builder reading(String table, List<ByteString> keys) {
+        var request = TransactionRequest.newBuilder().setTable(table);
+        keys.forEach(key -> request.addThenOperationsBuilder().getGetBuilder().setKey(key));
+        return request;
+    }
+
+    private Leases leasesAt(ShellProcess process) {
+        return new Leases(request -> run(process, request), new Node(process).hasLeaseRecords());
     }
 
     /**
@@ -66,16 +185,20 @@ final class ShellLocks {
         mustSucceed = true;
         clients.forEach(client -> client.holds = 0);
         var process = world.pick(List.copyOf(world.nodes())).process().orElseThrow();
-        var other = new LockWaiters(new LockKeys(keys.table(), ByteString.copyFromUtf8("other")), new Node(process));
-        var cancelled = new LockWaiters.Waiter(newClaim(3_600_000), Long.MAX_VALUE, new Ignoring());
-        other.add(cancelled);
-        other.cancel(cancelled);
-        other.add(new LockWaiters.Waiter(newClaim(LEASE_MILLIS), Long.MAX_VALUE, new Ignoring() {
+        var cancelled = new LockWaiters.Waiter(newClaim(3_600_000), "", Long.MAX_VALUE, new Ignoring());
+        var next = new LockWaiters.Waiter(newClaim(leaseMillis), "", Long.MAX_VALUE, new Ignoring() {
             @Override
             public void onAcquired(AcquireResponse response) {
                 hasPassedCancelledCall = true;
             }
-        }));
+        });
+        var node = new Node(process);
+        var other = new LockWaiters(new LockKeys(keys.table(), ByteString.copyFromUtf8("other")), node);
+        node.afterNextClaim = () -> {
+            other.cancel(cancelled);
+            other.add(next);
+        };
+        other.add(cancelled);
     }
 
     boolean hasSucceeded() {
@@ -89,39 +212,45 @@ final class ShellLocks {
 
     /** Whether the last transaction was long enough ago for the world to be at rest. */
     boolean isAtRest() {
-        return world.now() - lastTransactionNanos > 2 * FIFTH;
+        return world.now() - lastTransactionNanos > 400 * MILLI;
     }
 
-    private Claim newClaim(long leaseMillis) {
-        return Claim.newBuilder()
-                .setId("c" + ++names)
-                .setLeaseMillis(leaseMillis)
-                .build();
+    private Claim newClaim(long millis) {
+        return Claim.newBuilder().setId("c" + ++names).setLeaseMillis(millis).build();
     }
 
     private boolean fails(double probability) {
-        return !mustSucceed && world.chance(probability);
+        return !mustSucceed && world.hasTrouble && world.chance(probability);
     }
 
-    /** Runs a transaction at a node. If the node's process ends, nothing is called. */
-    private void run(
-            ShellProcess process, TransactionRequest request, Consumer<TransactionResponse> then, Runnable onFailure) {
+    /** Runs a transaction at a node. If the node's process ends, the future never completes. */
+    private CompletableFuture<TransactionResponse> run(ShellProcess process, TransactionRequest request) {
         lastTransactionNanos = world.now();
+        var expiring = request.toBuilder();
+        if (world.planted == ShellBug.LOCK_KEYS_EXPIRE) {
+            expiring.getThenOperationsBuilderList().stream()
+                    .filter(operation -> operation.hasSet()
+                            && request.getTable().equals(keys.lease().table()))
+                    .forEach(operation -> operation.getSetBuilder().setTimeToLiveMillis(leaseMillis + 10_000));
+        }
         var type = GrpcWrite.of(request);
         var used = type.keys(request);
-        byte[] operation = Operations.encode(type.operation(request).setTable(Commands.TABLE), null);
-        var write =
-                Write.toKeys(world.node(process.id).ownerOf(used.get(0).toStringUtf8()), KeySlots.of(used), operation);
+        byte[] operation = Operations.encode(type.operation(expiring.build()).setTable(Commands.TABLE), null);
+        var write = request.getTable().equals(keys.table())
+                ? Write.toKeys(world.node(process.id).ownerOf(used.get(0).toStringUtf8()), KeySlots.of(used), operation)
+                : Write.toPartition(PartitionId.META, operation);
+        var response = new CompletableFuture<TransactionResponse>();
         process.write(
                 write,
                 1_000 * MILLI,
                 reply -> process.virtual.execute(() -> {
                     if (reply instanceof WriteReply.Done done && done.decode().hasTransaction()) {
-                        then.accept(done.decode().getTransaction());
+                        response.complete(done.decode().getTransaction());
                     } else {
-                        onFailure.run();
+                        response.completeExceptionally(ApiException.of(ErrorReason.NO_PRIMARY, "simulated"));
                     }
                 }));
+        return response;
     }
 
     private final class Client {
@@ -135,9 +264,14 @@ final class ShellLocks {
         private long heldUntilNanos;
 
         private int holds;
+        private long begunNanos;
+        /** When a node first reported that the claim has its place; {@link Long#MAX_VALUE} before that, and after the grant. */
+        private long placedNanos;
 
         void beginClaim() {
-            claim = newClaim(LEASE_MILLIS);
+            claim = newClaim(leaseMillis);
+            begunNanos = world.now();
+            placedNanos = Long.MAX_VALUE;
             heldUntilNanos = 0;
             isWaiting = true;
             world.within(50, this::call);
@@ -157,7 +291,9 @@ final class ShellLocks {
             if (isStopped) {
                 return;
             }
-            world.time.after(world.random.nextLong(FIFTH, 15 * FIFTH), () -> onImpatience(number));
+            if (world.hasTrouble) {
+                world.time.after(world.random.nextLong(fifth, 15 * fifth), () -> onImpatience(number));
+            }
             var node = world.pick(List.copyOf(world.nodes()));
             if (!node.isUp()) {
                 return;
@@ -166,26 +302,38 @@ final class ShellLocks {
             var lock = waiters.computeIfAbsent(process, first -> new LockWaiters(keys, new Node(process)));
             long sentNanos = world.now();
             boolean[] isDelivered = {false};
-            long waitNanos = fails(0.2) ? world.random.nextLong(3) * FIFTH : Long.MAX_VALUE;
-            var waiter = new LockWaiters.Waiter(claim, waitNanos, new Ignoring() {
-                @Override
-                public void onAcquired(AcquireResponse response) {
-                    isDelivered[0] = number == calls;
-                    if (!fails(0.2)) {
-                        world.within(20, () -> onGrant(number, sentNanos, response.getToken()));
-                    }
-                }
+            long waitNanos = fails(0.2) ? world.random.nextLong(3) * fifth : Long.MAX_VALUE;
+            var waiter =
+                    new LockWaiters.Waiter(claim, "client " + clients.indexOf(this) / 2, waitNanos, new Ignoring() {
+                        @Override
+                        public void onWaiting() {
+                            placedNanos = Math.min(placedNanos, world.now());
+                        }
 
-                @Override
-                public void onTimeout() {
-                    world.within(20, () -> onImpatience(number));
-                }
+                        @Override
+                        public void onAcquired(AcquireResponse response) {
+                            isDelivered[0] = number == calls;
+                            placedNanos = Long.MAX_VALUE;
+                            world.check(
+                                    world.hasTrouble
+                                            || isStopped
+                                            || clients.stream().allMatch(other -> other.placedNanos >= begunNanos),
+                                    () -> claim.getId() + " has overtaken a waiter that had its place");
+                            if (!fails(0.2)) {
+                                world.within(20, () -> onGrant(number, sentNanos, response.getToken()));
+                            }
+                        }
 
-                @Override
-                public void onFailure(ApiException error) {
-                    world.within(100, () -> repeat(number));
-                }
-            });
+                        @Override
+                        public void onTimeout() {
+                            world.within(20, () -> onImpatience(number));
+                        }
+
+                        @Override
+                        public void onFailure(ApiException error) {
+                            world.within(100, () -> repeat(number));
+                        }
+                    });
             process.virtual.execute(() -> lock.add(waiter));
             cancel = () -> process.virtual.execute(() -> {
                 if (!isDelivered[0]) {
@@ -214,18 +362,18 @@ final class ShellLocks {
                 return;
             }
             isWaiting = false;
-            if (world.now() - sentNanos <= FIFTH) {
+            if (world.now() - sentNanos <= fifth) {
                 hold(sentNanos, token);
                 return;
             }
             Claim granted = claim;
             long renewedNanos = world.now();
-            send(keys.renewal(granted), renewed -> {
-                if (claim == granted && renewed.getSucceeded() && world.now() - renewedNanos <= FIFTH) {
-                    hold(renewedNanos, renewed.getVersion());
+            sendRenewal(granted, renewed -> {
+                if (claim == granted && renewed.getHeld() && world.now() - renewedNanos <= fifth) {
+                    hold(renewedNanos, renewed.getToken());
                 }
             });
-            world.time.after(FIFTH + 1, () -> {
+            world.time.after(fifth + 1, () -> {
                 if (claim == granted && heldUntilNanos == 0) {
                     release();
                 }
@@ -239,36 +387,37 @@ final class ShellLocks {
             world.check(token > lastToken, () -> "the token " + token + " follows " + lastToken);
             lastToken = token;
             holds++;
-            heldUntilNanos = fromNanos + 4 * FIFTH;
+            heldUntilNanos = fromNanos + 4 * fifth;
             if (fails(0.1)) {
-                world.time.after(5 * FIFTH, this::beginClaim);
+                world.time.after(5 * fifth, this::beginClaim);
                 return;
             }
             Claim held = claim;
-            world.repeat(() -> FIFTH, () -> claim == held, () -> renew(held));
+            world.repeat(() -> fifth, () -> claim == held, () -> renew(held));
             world.within(fails(0.15) ? 1_500 : 30, this::release);
         }
 
         private void renew(Claim held) {
             long sentNanos = world.now();
-            send(keys.renewal(held), renewed -> {
-                if (claim == held && heldUntilNanos > world.now()) {
-                    world.check(renewed.getSucceeded(), () -> held.getId() + " has lost the lock within its lease");
-                    heldUntilNanos = Math.max(heldUntilNanos, sentNanos + 4 * FIFTH);
+            sendRenewal(held, renewed -> {
+                if (claim != held || heldUntilNanos <= world.now()) {
+                    return;
                 }
+                world.check(
+                        renewed.getHeld() || disturbance != Disturbance.NONE,
+                        () -> held.getId() + " has lost the lock within its lease");
+                heldUntilNanos = renewed.getHeld() ? Math.max(heldUntilNanos, sentNanos + 4 * fifth) : world.now();
             });
         }
 
         private void release() {
-            send(keys.release(claim), released -> {});
+            Claim released = claim;
+            atAnyNode(process -> leasesAt(process).release(keys, released));
             beginClaim();
         }
 
-        private void send(TransactionRequest request, Consumer<TransactionResponse> then) {
-            var node = world.pick(List.copyOf(world.nodes()));
-            if (node.isUp()) {
-                run(node.process().orElseThrow(), request, then, () -> {});
-            }
+        private void sendRenewal(Claim renewed, Consumer<RenewResponse> then) {
+            atAnyNode(process -> leasesAt(process).renew(keys, renewed).thenAccept(then));
         }
     }
 
@@ -290,12 +439,18 @@ final class ShellLocks {
     private final class Node implements LockWaiters.Environment {
         private final ShellProcess process;
 
+        /** Runs once, while a claim is being written. */
+        private Runnable afterNextClaim = () -> {};
+
         Node(ShellProcess process) {
             this.process = process;
         }
 
         @Override
         public long nanos() {
+            if (world.planted == ShellBug.LEASE_BY_WALL_CLOCK) {
+                return world.now() + world.clocks.errorMillisOf(world.node(process.id)) * MILLI;
+            }
             return process.deadline(0) * (world.planted == ShellBug.LEASE_ENDS_EARLY ? 2 : 1);
         }
 
@@ -305,13 +460,33 @@ final class ShellLocks {
         }
 
         @Override
+        public boolean hasLeaseRecords() {
+            return world.planted != ShellBug.LOCK_ENDS_WITH_ITS_KEY && world.now() >= upgradeNanos.get(process.id);
+        }
+
+        @Override
+        public int recoveries() {
+            return 0;
+        }
+
+        @Override
         public void run(
                 TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
-            ShellLocks.this.run(
-                    process,
-                    withBug(request),
-                    then,
-                    () -> onFailure.accept(ApiException.of(ErrorReason.NO_PRIMARY, "simulated")));
+            if (request.getTable().equals(keys.table())
+                    && request.getThenOperations(0).hasSet()) {
+                process.virtual.execute(afterNextClaim);
+                afterNextClaim = () -> {};
+            }
+            // A task of its own, so that the world sees what the callbacks throw.
+            ShellLocks.this
+                    .run(process, withBug(request))
+                    .whenComplete((response, failure) -> process.virtual.execute(() -> {
+                        if (failure == null) {
+                            then.accept(response);
+                        } else {
+                            onFailure.accept(ApiException.of(failure));
+                        }
+                    }));
         }
 
         private TransactionRequest withBug(TransactionRequest request) {
@@ -323,14 +498,19 @@ final class ShellLocks {
             }
             boolean ignoresCompares = givesUpGrant
                     ? world.planted == ShellBug.CANCELLED_CALL_RELEASES_LATER_GRANT
-                    : first.getSet().getKey().equals(keys.key()) && world.planted == ShellBug.CLAIM_IS_UNCONDITIONAL;
+                    : first.getSet().getKey().endsWith(keys.key()) && world.planted == ShellBug.CLAIM_IS_UNCONDITIONAL;
             return ignoresCompares ? request.toBuilder().clearCompares().build() : request;
         }
 
         @Override
         public Runnable awaitChange(ResponseHeader since, long delayNanos, Runnable then) {
+            // A change request whose replica has moved away gets no response for seconds.
+            boolean isLate = world.chance(0.02) && !mustSucceed;
+            boolean oversleeps = world.planted == ShellBug.FIRST_WAITER_OVERSLEEPS && delayNanos >= 1_000 * MILLI;
+            long timerNanos = oversleeps ? 5 * delayNanos : delayNanos;
             world.time.after(
-                    Math.min(delayNanos, world.random.nextLong(80 * MILLI)), () -> process.virtual.execute(then));
+                    isLate ? timerNanos : Math.min(timerNanos, world.random.nextLong(80 * MILLI)),
+                    () -> process.virtual.execute(then));
             return () -> {};
         }
     }

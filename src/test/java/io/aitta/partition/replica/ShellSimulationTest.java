@@ -134,6 +134,18 @@ class ShellSimulationTest {
         }));
     }
 
+    @Test
+    @Simulator(minSeeds = 2, weight = 1)
+    void locksAreExclusiveAndFairWhileClocksStepAndReplicasMove() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "locks", world -> {
+            world.hasPlainClients = true;
+            world.hasOnlyLocks = true;
+            world.hasTrouble = seed % 2 == 0;
+            world.hasMoves |= !world.hasTrouble;
+            world.clocks.faults = seed % 6 == 0 ? ShellClocks.Faults.NONE : ShellClocks.Faults.ALL_STEP;
+        }));
+    }
+
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
     @Test
     void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {
@@ -162,15 +174,14 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS, CLAIM_IS_UNCONDITIONAL ->
-                2;
+            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS, LEASE_ENDS_EARLY -> 2;
             case KEEPS_PENDING_EFFECTS -> 3;
             case RESPONDS_BEFORE_COMMIT -> 4;
-            case RESPONSES_LOST -> 5;
+            case RESPONSES_LOST, CLAIM_IS_UNCONDITIONAL -> 5;
             case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 6;
             case FAILOVER_LOSES_LOCKS -> 8;
-            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 9;
-            case SUSPENSION_UNSEEN -> 10;
+            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 27;
+            case SUSPENSION_UNSEEN, LOCK_KEYS_EXPIRE -> 10;
             case EVALUATES_TOO_EARLY -> 19;
             case FAILS_CONDITION_WITHOUT_LEASE -> 23;
             default -> 1;
@@ -197,6 +208,7 @@ class ShellSimulationTest {
             world.hasPlainClients = planted.needsPlainClients();
             world.hasTimedClients = planted.needsTimedClients();
             world.clocks.faults = planted.clockFaults();
+            ShellLocks.prepare(world);
         });
     }
 

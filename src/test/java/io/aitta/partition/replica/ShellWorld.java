@@ -108,6 +108,12 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     /** Whether {@link ShellExpiry} and {@link ShellMaintenance} run. */
     boolean hasTimedClients;
 
+    /** Whether {@link ShellLocks} are the only clients. */
+    boolean hasOnlyLocks;
+
+    /** Whether nodes, disks and links fail. Without that, {@link ShellLocks} also check the order of their grants. */
+    boolean hasTrouble = true;
+
     /** Whether replicas keep moving from node to node. */
     boolean hasMoves;
 
@@ -149,6 +155,11 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     }
 
     private void startClients() {
+        if (hasOnlyLocks) {
+            locks.add(new ShellLocks(this));
+            locks.forEach(ShellLocks::begin);
+            return;
+        }
         for (var node : nodes.values()) {
             for (int i = 1; i <= 2; i++) {
                 var client = new ShellClient(node.id + "/" + i, node, this);
@@ -183,7 +194,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     }
 
     private void causeTrouble() {
-        if (planted != ShellBug.MOVE_LOSES_LOCKS) {
+        if (hasTrouble && planted != ShellBug.MOVE_LOSES_LOCKS) {
             new ShellTrouble(this, List.copyOf(nodes.values())).begin();
         }
         // A few worlds have no lulls, for the bugs that need a long backlog.

@@ -12,7 +12,9 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +32,8 @@ import picocli.CommandLine.Parameters;
                     + "fencing token that is higher than that of every earlier holder.",
             "If the lock is lost, the command and its descendants get SIGTERM, and after a tenth of the lease "
                     + "SIGKILL, before anyone else can acquire it. The exit code is then 4. SIGINT, SIGTERM and "
-                    + "SIGHUP reach them as SIGTERM, and the lock is held until they have exited."
+                    + "SIGHUP reach them as SIGTERM, and the lock is held until they have exited. If aitta itself "
+                    + "is killed, or is stopped until its lease ends, a watchdog process sends them SIGKILL."
         },
         footer = {
             "  aitta lock migration -- ./migrate.sh",
@@ -71,8 +74,12 @@ final class LockCommand extends CliCommand {
         var signalled = new CompletableFuture<Void>();
         var handlers = new HashMap<String, Object>();
         SIGNALS.forEach(signal -> handlers.put(signal, Signals.register(signal, () -> signalled.complete(null))));
-        try {
-            return supervise(start(lease), lease, signalled);
+        try (var watchdog = new Watchdog()) {
+            return supervise(lease, watchdog, signalled);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ExitStatus.OUTCOME_UNKNOWN,
+                    "the command was stopped, because its watchdog process is gone: " + e.getMessage());
         } finally {
             handlers.forEach(Signals::unregister);
             release(lease);
@@ -96,8 +103,9 @@ final class LockCommand extends CliCommand {
                         .orElseThrow(() -> CommandException.notFound("the lock " + Text.quote(name) + " is taken"));
     }
 
-    private Process start(Lease lease) {
+    private Process start(Lease lease, Watchdog watchdog) {
         var process = new ProcessBuilder(command).inheritIO();
+        watchdog.mark(process.environment());
         process.environment().put("AITTA_LOCK_NAME", name);
         process.environment().put("AITTA_LOCK_TOKEN", Long.toString(lease.token()));
         try {
@@ -107,25 +115,60 @@ final class LockCommand extends CliCommand {
         }
     }
 
-    private int supervise(Process process, Lease lease, CompletableFuture<Void> signalled) throws InterruptedException {
-        var lost = lease.lost().toCompletableFuture();
-        CompletableFuture.anyOf(process.onExit(), lost, signalled).join();
-        // List the descendants before any signal is sent, because the children of a process that has exited cannot be
-        // found.
-        var tree = withDescendants(process.toHandle()).toList();
-        tree.forEach(ProcessHandle::destroy);
-        var exited =
-                CompletableFuture.allOf(tree.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new));
-        CompletableFuture.anyOf(exited, lost).join();
-        if (lease.isHeld()) {
-            return process.waitFor();
+    private int supervise(Lease lease, Watchdog watchdog, CompletableFuture<Void> signalled)
+            throws InterruptedException, IOException {
+        watchdog.killAfter(lease.remaining().plus(tenth()), List.of());
+        Process process = start(lease, watchdog);
+        List<ProcessHandle> tree = List.of(process.toHandle());
+        try {
+            awaitWhileHeld(CompletableFuture.anyOf(process.onExit(), signalled), lease, watchdog, tree);
+            if (lease.isHeld() && !signalled.isDone()) {
+                // The command may have started a daemon on purpose.
+                watchdog.dismiss();
+                return process.waitFor();
+            }
+            // List the descendants before any signal is sent, because the children of a process that has exited cannot
+            // be
+            // found.
+            tree = withDescendants(process.toHandle()).toList();
+            tree.forEach(ProcessHandle::destroy);
+            var exited = CompletableFuture.allOf(
+                    tree.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new));
+            awaitWhileHeld(exited, lease, watchdog, tree);
+            if (lease.isHeld()) {
+                watchdog.killAfter(tenth(), List.of());
+                return process.waitFor();
+            }
+            exited.completeOnTimeout(null, tenth().toMillis(), TimeUnit.MILLISECONDS)
+                    .join();
+        } finally {
+            tree.stream().flatMap(LockCommand::withDescendants).toList().forEach(ProcessHandle::destroyForcibly);
         }
-        exited.completeOnTimeout(null, duration.toMillis() / 10, TimeUnit.MILLISECONDS)
-                .join();
-        tree.stream().flatMap(LockCommand::withDescendants).toList().forEach(ProcessHandle::destroyForcibly);
         process.waitFor();
         throw new CommandException(
                 ExitStatus.OUTCOME_UNKNOWN, "the lock " + Text.quote(name) + " was lost, so the command was stopped");
+    }
+
+    /** Waits for an event or for the loss of the lock, and meanwhile tells the watchdog how long the processes may run. */
+    private void awaitWhileHeld(
+            CompletableFuture<?> event, Lease lease, Watchdog watchdog, List<ProcessHandle> processes)
+            throws InterruptedException, IOException {
+        var either = CompletableFuture.anyOf(event, lease.lost().toCompletableFuture());
+        while (!either.isDone() && lease.isHeld()) {
+            watchdog.killAfter(lease.remaining().plus(tenth()), processes);
+            try {
+                either.get(tenth().toMillis(), TimeUnit.MILLISECONDS);
+            } catch (TimeoutException stillRunning) {
+                // The lease may have been renewed meanwhile.
+            } catch (ExecutionException e) {
+                throw new IllegalStateException("neither an exit nor a loss can fail", e);
+            }
+        }
+    }
+
+    /** Half of the time between the loss of the lock and the earliest grant to another client. */
+    private Duration tenth() {
+        return duration.dividedBy(10);
     }
 
     private static Stream<ProcessHandle> withDescendants(ProcessHandle process) {

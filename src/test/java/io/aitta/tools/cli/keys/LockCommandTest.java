@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
@@ -36,7 +37,8 @@ class LockCommandTest extends SingleNodeFixture {
     @Test
     void aCommandThatIgnoresSigtermIsKilledWhenTheLockIsLost(@TempDir Path directory) throws Exception {
         Path pid = directory.resolve("pid");
-        String script = "trap '' TERM; echo $$ > " + pid + "; exec sleep 100";
+        Path orphan = directory.resolve("orphan");
+        String script = "trap '' TERM; (sleep 100 & echo $! > " + orphan + "); echo $$ > " + pid + "; exec sleep 100";
         var holder =
                 CompletableFuture.supplyAsync(() -> shell.run("lock", "a", "--lease", "3s", "--", "sh", "-c", script));
         Await.until("the command runs", () -> Files.exists(pid));
@@ -47,5 +49,12 @@ class LockCommandTest extends SingleNodeFixture {
         holder.get().fails(4, "was lost, so the command was stopped\n");
         assertThat(ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())))
                 .isEmpty();
+        if (OS.LINUX.isCurrentOs()) {
+            // Unlike isAlive, this does not wait for some parent to reap the process.
+            long id = Long.parseLong(Files.readString(orphan).strip());
+            Await.until("the orphan is killed", () -> ProcessHandle.of(id)
+                    .flatMap(found -> found.info().command())
+                    .isEmpty());
+        }
     }
 }

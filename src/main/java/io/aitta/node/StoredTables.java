@@ -50,11 +50,13 @@ public final class StoredTables implements AutoCloseable {
     private final Topology.Builder topology = Topology.newBuilder();
     private final List<String> incomplete = new ArrayList<>();
     private final List<User> users;
+    private final Map<String, String> settings;
     private long newestMillis;
 
     private StoredTables(RocksStore store, io.aitta.topology.Topology known) {
         this.store = store;
         this.users = known.users();
+        this.settings = known.settings();
         topology.setClusterId(known.clusterId()).setClusterVersion(known.knownClusterVersion());
         known.tables().stream().filter(table -> !table.name().startsWith("_")).forEach(this::add);
     }
@@ -107,6 +109,11 @@ public final class StoredTables implements AutoCloseable {
     /** The users as the node last knew them, with the hashes of their tokens. */
     public List<User> users() {
         return users;
+    }
+
+    /** The values of {@code aitta config set}, by key. */
+    public Map<String, String> settings() {
+        return settings;
     }
 
     /** The names of the user tables that cannot be read, because the store lacks some of their slots. */

@@ -19,6 +19,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -187,7 +188,7 @@ public final class BackupCreator {
      */
     static List<TableBackup> tablesIn(Topology topology, Scope scope) {
         if (topology.getFiltered() && scope.table().isEmpty()) {
-            throw new BackupException(
+            throw new BackupException.Denied(
                     "a backup of all tables needs the grant 'read-only' for all tables; give --table");
         }
         var tables = topology.getTablesList().stream()
@@ -237,11 +238,15 @@ public final class BackupCreator {
     }
 
     static ClusterData clusterData(BackupSource source) {
+        return asAdministrator(source::clusterData);
+    }
+
+    static <T> T asAdministrator(Supplier<T> read) {
         try {
-            return source.clusterData();
+            return read.get();
         } catch (AittaException e) {
             throw new BackupException(
-                    "the cluster's users and scripts cannot be read: " + e.messageWithReason()
+                    "the cluster's users, scripts and settings cannot be read: " + e.messageWithReason()
                             + "; --tables-only makes a backup without them",
                     e);
         }

@@ -21,6 +21,15 @@ public class BackupException extends RuntimeException {
         }
     }
 
+    /** The credentials for the cluster or the location are wrong, or lack a permission, so retrying cannot help. */
+    public static final class Denied extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        public Denied(String sentence) {
+            super(sentence);
+        }
+    }
+
     /** The cluster has another generation of a table than the one that was being read. */
     static final class TableReplaced extends BackupException {
         private static final long serialVersionUID = 1L;

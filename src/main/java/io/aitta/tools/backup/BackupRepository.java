@@ -28,12 +28,13 @@ import java.util.stream.LongStream;
  * <pre>
  *   000001.json                                  the manifest
  *   000001-5f0c2a9e41d7/begun.json               what --resume needs
- *   000001-5f0c2a9e41d7/cluster.json             users and scripts
+ *   000001-5f0c2a9e41d7/cluster.json             users, scripts and settings
  *   000001-5f0c2a9e41d7/users.7/00000.records    partition 0 of the table users, which was created in epoch 7
  *   000001-5f0c2a9e41d7/users.7/00000-1.records  its next segment, if it is large
  *   000001-5f0c2a9e41d7/users.7/00000-1.records.json    for --resume: that segment was verified, and more follow
  *   000002.increment.json                        an incremental backup: see {@link Increment}
  *   log/                                         the changes between full backups: see {@link BackupLog}
+ *   claims/                                      which command keeps which backups: see {@link Claims}
  *   encrypted                                    if the location is encrypted: see {@link EncryptedStorage}
  * </pre>
  *

@@ -3,10 +3,12 @@ package io.aitta.tools.backup;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListScriptsRequest;
 import io.aitta.proto.v1.ListScriptsResponse;
+import io.aitta.proto.v1.ListSettingsRequest;
 import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -14,6 +16,7 @@ import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.User;
+import io.aitta.tools.transfer.Failures;
 import io.aitta.tools.transfer.IndexDefinitions;
 import io.aitta.tools.transfer.PartitionStream;
 import io.aitta.tools.transfer.ToolServices;
@@ -21,6 +24,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
@@ -36,7 +40,7 @@ public interface BackupSource {
         return System.nanoTime();
     }
 
-    /** Reads users and scripts, which needs an administrator's token. */
+    /** Reads users, scripts and settings, which needs an administrator's token. */
     ClusterData clusterData();
 
     /** The users of {@link #clusterData}, which are much cheaper to read than the scripts. */
@@ -64,6 +68,20 @@ public interface BackupSource {
 
     /** Starts to read a partition of this table. */
     PartitionRead read(Table table, ReadPartitionRequest request);
+
+    /** Throws if the token may not read this table, so that a command can fail before it creates any file. */
+    default void requirePermission(Table table) {
+        var request =
+                ReadPartitionRequest.newBuilder().setTable(table.getName()).setMaxBytes(1);
+        try (var reading = read(table, request.build())) {
+            reading.next(Duration.ofSeconds(5));
+        } catch (AittaException failure) {
+            // The command's own reads retry or report any other failure.
+            if (Failures.isDenial(failure)) {
+                throw failure;
+            }
+        }
+    }
 
     /** A partition that is being read. Not thread-safe. */
     interface PartitionRead extends AutoCloseable {
@@ -108,7 +126,18 @@ public interface BackupSource {
                                     .build());
                     scripts.addAll(page.getScriptsList());
                 }
-                return new ClusterData(users(), scripts);
+                return new ClusterData(users(), scripts, settings(), ClusterData.zonesIn(topology()));
+            }
+
+            private Map<String, String> settings() {
+                var listed = client.admin()
+                        .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
+                        .listSettings(ListSettingsRequest.getDefaultInstance());
+                if (listed.getSettingsCount() == 0) {
+                    throw new AittaException.Unavailable(
+                            ErrorReason.DEADLINE_EXCEEDED, "no node has reported its settings in time");
+                }
+                return ClusterData.settingsIn(listed);
             }
 
             @Override

@@ -9,12 +9,12 @@ import io.aitta.client.AittaException;
 import io.aitta.common.Backoff;
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.BackupProblem;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.tools.backup.BackupRepository.Catalog;
 import io.aitta.tools.backup.LogBatch.Gap;
 import io.aitta.tools.backup.LogBatch.Header;
 import io.aitta.tools.backup.Manifest.Scope;
+import io.aitta.tools.transfer.Failures;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -174,12 +174,12 @@ public final class ContinuousBackup implements AutoCloseable {
      * them.
      *
      * @throws BackupException if the backup was rejected, or the location cannot be used
-     * @throws AittaException if the cluster cannot be read at first, or rejects the token later
+     * @throws AittaException if the cluster cannot be read at first, or denies a request later
      */
     @SuppressWarnings("try")
     public void run() throws IOException {
+        check();
         try (var lock = repository.storage().lock(BackupLog.LOCK).orElse(null)) {
-            check();
             repository.storage().abortUploads(BackupLog.DIRECTORY);
             ship();
             var threads = new ArrayList<Thread>();
@@ -206,9 +206,6 @@ public final class ContinuousBackup implements AutoCloseable {
     /** Rejects a backup that could never succeed, for example because the location belongs to another cluster. */
     void check() throws IOException {
         fullBackups.checkPossible(repository.catalog());
-        if (!options.scope().tablesOnly()) {
-            BackupCreator.clusterData(source);
-        }
     }
 
     private Thread start(String name, Duration interval, Duration maxRetryPause, Task task) {
@@ -241,7 +238,8 @@ public final class ContinuousBackup implements AutoCloseable {
                     return;
                 }
                 if (!isTransient(e)) {
-                    throw (RuntimeException) e;
+                    Throwables.throwIfUnchecked(e);
+                    throw new BackupException(describe(e), e);
                 }
                 warnings.accept(name + " failed, and is retried: " + describe(e));
                 pauseNanos = backoff.delay(failures++);
@@ -249,18 +247,16 @@ public final class ContinuousBackup implements AutoCloseable {
         } while (pause(pauseNanos));
     }
 
-    /**
-     * Whether retrying may help. The client reports an unknown token as a rejection only when it no longer expects a
-     * new token.
-     */
+    /** Whether retrying may help. Each pass begins with a new topology, so it may even cure a rejection. */
     private static boolean isTransient(Exception failure) {
-        if (failure instanceof AittaException ofCluster) {
-            return !(ofCluster instanceof AittaException.Rejected)
-                    || ofCluster.reason() != ErrorReason.UNKNOWN_TOKEN
-                            && ofCluster.reason() != ErrorReason.UNKNOWN_CERTIFICATE;
+        if (Failures.isDenial(failure)
+                || failure instanceof BackupException.Mismatch
+                || failure instanceof BackupException.Denied) {
+            return false;
         }
-        return failure instanceof IOException
-                || failure instanceof BackupException && !(failure instanceof BackupException.Mismatch);
+        return failure instanceof AittaException
+                || failure instanceof IOException
+                || failure instanceof BackupException;
     }
 
     private static String describe(Exception failure) {
@@ -321,6 +317,7 @@ public final class ContinuousBackup implements AutoCloseable {
         Header newest = shipper.log().progress().newest();
         if (catalogMillis.isEmpty()
                 || newest.steadyMillis() - catalogMillis.getAsLong() >= MIN_FULL_INTERVAL.toMillis()) {
+            new Claims(repository.storage()).claimAll(options.scope());
             var catalog = repository.catalog();
             findBase(catalog);
             // Set this first, so that a deletion that keeps failing does not keep the full backup from being made.
@@ -487,7 +484,13 @@ public final class ContinuousBackup implements AutoCloseable {
         var oldest = options.retention().flatMap(retention -> backups.stream()
                 .filter(backup -> ageOf(backup, newest).compareTo(retention.plus(AGE_MARGIN)) >= 0)
                 .reduce((older, newer) -> newer));
-        Retention.deleteBefore(repository, catalog, backups.get(backups.size() - 1), oldest.map(Manifest::number));
+        Retention.deleteBefore(
+                repository,
+                catalog,
+                backups.get(backups.size() - 1),
+                oldest.map(Manifest::number),
+                Optional.empty(),
+                listener::note);
     }
 
     /**

@@ -16,7 +16,10 @@ import java.util.function.Consumer;
 record FullBackups(BackupRepository repository, BackupSource source, Scope scope) {
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Rejects a backup that could never succeed, for example because the location belongs to another cluster. */
+    /**
+     * Rejects a backup that could never succeed, for example because the location belongs to another cluster, or the token lacks a
+     * permission. It creates no file.
+     */
     void checkPossible(Catalog catalog) {
         if (catalog.unreadable().get(catalog.newest()) instanceof BackupException.MissingKey wrongKeyFile) {
             throw wrongKeyFile;
@@ -26,6 +29,14 @@ record FullBackups(BackupRepository repository, BackupSource source, Scope scope
         // Require the table to exist only before the first backup. If it is dropped later, it may be created again.
         if (newest(catalog).isEmpty()) {
             BackupCreator.tablesIn(topology, scope);
+        }
+        if (scope.tablesOnly()) {
+            topology.getTablesList().stream()
+                    .filter(table -> BackupCreator.isOfUsers(table) && scope.includes(table.getName()))
+                    .findFirst()
+                    .ifPresent(source::requirePermission);
+        } else {
+            BackupCreator.asAdministrator(source::users);
         }
     }
 

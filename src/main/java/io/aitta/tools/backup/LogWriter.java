@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +70,9 @@ final class LogWriter {
 
     /** By {@link LogBatch#id}, the times of this writer's newest stored batch, and of its attempts since. */
     private final Map<Long, ClockReading> ownBatches = new HashMap<>();
+
+    /** The latest time of the steady clock that a backup has recorded. */
+    private OptionalLong namedSteadyMillis = OptionalLong.empty();
 
     private long firstBatch;
 
@@ -131,6 +135,11 @@ final class LogWriter {
         return nextSequence;
     }
 
+    /** Where the steady clock stands, also if the log is lost; empty in a new location. See {@link Header#steadyMillis}. */
+    OptionalLong steadyMillis() {
+        return chain.newest().map(last -> OptionalLong.of(last.steadyMillis())).orElse(namedSteadyMillis);
+    }
+
     /** When the newest batch was read; empty unless this process has written that batch. */
     Optional<ClockReading> timeOfNewest() {
         return Optional.ofNullable(ownBatches.get(chain.newestId()));
@@ -182,7 +191,12 @@ final class LogWriter {
 
     private void load() throws IOException {
         // Backups name batches, so their numbers must not be used again even if the batches are lost.
-        long named = repository.catalog().lastNamedBatch();
+        var catalog = repository.catalog();
+        long named = catalog.lastNamedBatch();
+        namedSteadyMillis = catalog.manifests().stream()
+                .flatMap(backup -> backup.log().stream())
+                .mapToLong(span -> span.end().steadyMillis())
+                .max();
         var listing = log.list();
         var loaded = new LogChain();
         try {

@@ -54,7 +54,7 @@ final class NextBatch {
                 .filter(last -> earlier.map(time::hasJumpedSince)
                         .orElse(now < last.readMillis() - ClockPeriod.TOLERANCE_MILLIS))
                 .map(last -> new ClockJump(log.nextSequence(), last.readMillis(), last.behind(), now));
-        this.steadyMillis = chain.newest().map(Header::steadyMillis).orElse(now)
+        this.steadyMillis = log.steadyMillis().orElse(now)
                 + time.after()
                 - earlier.orElse(time).after();
     }

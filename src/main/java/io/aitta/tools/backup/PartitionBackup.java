@@ -6,7 +6,6 @@ import io.aitta.common.Backoff;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -16,6 +15,7 @@ import io.aitta.tools.backup.ChunkReader.Summary;
 import io.aitta.tools.backup.Manifest.PartitionFile;
 import io.aitta.tools.backup.Manifest.Segment;
 import io.aitta.tools.transfer.BinlogCursor;
+import io.aitta.tools.transfer.Failures;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,15 +49,6 @@ final class PartitionBackup {
     }
 
     private static final long LONGEST_PAUSE_MILLIS = 2_000;
-    /**
-     * The reasons for which a rejected read is retried. The last two come from a node that has not learned the newest
-     * topology yet.
-     */
-    private static final Set<ErrorReason> RETRYABLE_REASONS = Set.of(
-            ErrorReason.SCAN_EXPIRED,
-            ErrorReason.TOKEN_EXPIRED,
-            ErrorReason.BAD_PARTITIONS,
-            ErrorReason.UPGRADE_NOT_FINALIZED);
     /** The maximum number of attempts to read a segment. */
     private static final int MAX_TRIES = 100;
     /**
@@ -121,12 +112,6 @@ final class PartitionBackup {
         return table.getName().equals(name)
                 && table.getCreatedEpoch() > epoch
                 && !table.getLoadSource().isEmpty();
-    }
-
-    static boolean isRetryable(AittaException failure) {
-        return !(failure instanceof Rejected rejected)
-                || rejected.kind() == Rejected.Kind.EXHAUSTED
-                || RETRYABLE_REASONS.contains(rejected.reason());
     }
 
     void pause(long millis) {
@@ -325,7 +310,7 @@ final class PartitionBackup {
                     }
                     boolean late = System.nanoTime() - lastRecordNanos
                             >= timeout.retry().toNanos();
-                    if (!isRetryable(failure) || late || tries >= MAX_TRIES) {
+                    if (!Failures.isTemporary(failure) || late || tries >= MAX_TRIES) {
                         throw failure;
                     }
                     progress.warn("a segment of " + describe() + " is read again: " + failure.messageWithReason());

@@ -18,6 +18,7 @@ import io.aitta.raft.Term;
 import io.aitta.tools.backup.LogBatch.Stream;
 import io.aitta.tools.transfer.BinlogCursor;
 import io.aitta.tools.transfer.BinlogCursor.Position;
+import io.aitta.tools.transfer.Failures;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
@@ -214,6 +215,9 @@ final class PartitionPoller implements AutoCloseable {
                 }
             }
         } catch (AittaException e) {
+            if (Failures.isDenial(e)) {
+                throw e;
+            }
             warnings.accept("the state of the partitions is unknown, so all are read: " + e.messageWithReason());
         }
         return live;
@@ -270,7 +274,7 @@ final class PartitionPoller implements AutoCloseable {
             if (e.reason() == ErrorReason.DEADLINE_EXCEEDED) {
                 longerTimeouts.put(wanted.id(), Comparators.min(timeout.multipliedBy(2), MAX_TIMEOUT));
             }
-            warn(table, e);
+            warnUnlessDenied(table, e);
             return new Failed();
         }
     }
@@ -304,7 +308,7 @@ final class PartitionPoller implements AutoCloseable {
                 positions.put(partition, Position.of(end));
                 slots.put(partition, new SlotRange(end.getFirstSlot(), end.getLastSlot()));
             } catch (AittaException e) {
-                warn(table, e);
+                warnUnlessDenied(table, e);
                 return Optional.empty();
             }
         }
@@ -319,7 +323,10 @@ final class PartitionPoller implements AutoCloseable {
                 .setMaxBytes(maxBytes);
     }
 
-    private void warn(Table table, AittaException failure) {
+    private void warnUnlessDenied(Table table, AittaException failure) {
+        if (Failures.isDenial(failure)) {
+            throw failure;
+        }
         warnings.accept("the changes of table '" + table.getName() + "' cannot be read now, and are shipped later: "
                 + failure.messageWithReason());
     }

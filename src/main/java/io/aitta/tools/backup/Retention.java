@@ -3,16 +3,20 @@ package io.aitta.tools.backup;
 import io.aitta.tools.backup.BackupRepository.Catalog;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Deletes old backups with their part of the log, and what failed runs have left. Every backup that remains can be restored, even if the process
  * is killed midway. It is safe to run while a new backup is being made: that backup is based on the newest backups,
- * which are never deleted.
+ * which are never deleted. Neither are the backups on which another command has {@link Claims}.
  */
 public final class Retention {
     private Retention() {}
@@ -21,16 +25,49 @@ public final class Retention {
      * @param made the backup that has just been completed
      * @param keep how many of the newest backups with the same scope as {@code made} to keep, in addition to the
      *     backups on which they are based; empty to keep all
+     * @param warnings is told if the {@link Claims} of another command keep backups
      * @return the numbers of the backups that were deleted, in ascending order
      */
-    public static List<Integer> apply(BackupRepository repository, Backup made, OptionalInt keep) throws IOException {
+    public static List<Integer> apply(
+            BackupRepository repository, Backup made, OptionalInt keep, Consumer<String> warnings) throws IOException {
         var catalog = repository.catalog();
+        if (keep.isEmpty()) {
+            return deleteBefore(repository, catalog, made, Optional.empty(), Optional.empty(), warnings);
+        }
+        int count = keep.getAsInt();
+        var claims = new Claims(repository.storage());
         var alike = numbersOf(catalog, made.scope());
-        var oldestKept = keep.stream()
-                .filter(count -> count <= alike.size())
-                .mapToObj(count -> alike.get(alike.size() - count))
-                .findAny();
-        return deleteBefore(repository, catalog, made, oldestKept);
+        claims.claim(count, made.number());
+        releaseOldClaims(claims, count, catalog, alike);
+        var oldestKept = oldestOfNewest(alike, count);
+        if (claims.areAllClaimed(made.scope())) {
+            warnings.accept(
+                    "--keep deletes nothing, because this location has the history of a continuous backup, which only"
+                            + " its --retention shortens. If that backup has ended for good, delete '"
+                            + repository.storage().locate(Claims.ofContinuous(made.scope())) + "'");
+            oldestKept = Optional.empty();
+        }
+        return deleteBefore(repository, catalog, made, oldestKept, Optional.of(count), warnings);
+    }
+
+    /** Empty if there are fewer numbers. */
+    private static Optional<Integer> oldestOfNewest(List<Integer> ascending, int count) {
+        return count <= ascending.size() ? Optional.of(ascending.get(ascending.size() - count)) : Optional.empty();
+    }
+
+    /** Schedules with the same {@code --keep} share a directory, so the claims on backups with another scope stay. */
+    private static void releaseOldClaims(Claims claims, int keep, Catalog catalog, List<Integer> alike)
+            throws IOException {
+        var claimed = claims.numbersOf(keep);
+        int oldest = oldestOfNewest(alike.stream().filter(claimed::contains).toList(), keep)
+                .orElse(0);
+        catalog.backups().stream()
+                .map(Backup::number)
+                .filter(number -> !alike.contains(number))
+                .forEach(claimed::remove);
+        for (int number : claimed.headSet(oldest)) {
+            claims.release(keep, number);
+        }
     }
 
     /**
@@ -38,13 +75,31 @@ public final class Retention {
      *
      * @param newest the newest backup in the catalog that has the scope to which the retention applies
      * @param oldestKept the number of the oldest backup with that scope to keep; empty to keep all
+     * @param ownKeep the {@code --keep} of this command; empty if it has none
      */
     static List<Integer> deleteBefore(
-            BackupRepository repository, Catalog catalog, Backup newest, Optional<Integer> oldestKept)
+            BackupRepository repository,
+            Catalog catalog,
+            Backup newest,
+            Optional<Integer> oldestKept,
+            Optional<Integer> ownKeep,
+            Consumer<String> warnings)
             throws IOException {
-        var expired = oldestKept
-                .map(oldest -> expired(catalog, newest.scope(), oldest))
-                .orElseGet(TreeSet::new);
+        NavigableSet<Integer> expired = new TreeSet<>();
+        if (oldestKept.isPresent()) {
+            var claims = new Claims(repository.storage()).bySchedule();
+            var unwanted = expired(catalog, newest.scope(), oldestKept.get(), Set.of());
+            claims.forEach((keep, numbers) -> {
+                if (!ownKeep.equals(Optional.of(keep)) && !Collections.disjoint(numbers, unwanted)) {
+                    warnings.accept(
+                            "older backups are kept for the schedule with --keep " + keep + ", and so is the log since"
+                                    + " then. If that schedule has ended or has another --keep now, delete '"
+                                    + repository.storage().locate(Claims.ofSchedule(keep)) + "' with all its files");
+                }
+            });
+            var claimed = claims.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+            expired.addAll(expired(catalog, newest.scope(), oldestKept.get(), claimed));
+        }
         var oldestFull = catalog.fullBackups(newest.scope()).stream()
                 .filter(backup -> !expired.contains(backup.number()))
                 .findFirst();
@@ -96,7 +151,8 @@ public final class Retention {
      * The numbers of the backups to delete. Backups with another scope are kept, because they may be the only backups
      * of a table, or of the users.
      */
-    private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int oldestKept) {
+    private static NavigableSet<Integer> expired(
+            Catalog catalog, Manifest.Scope scope, int oldestKept, Set<Integer> claimed) {
         var expired = new TreeSet<>(numbersOf(catalog, scope));
         catalog.unreadable().forEach((number, problem) -> {
             if (!(problem instanceof BackupException.OldFormat || problem instanceof BackupException.Unauthentic)) {
@@ -104,6 +160,7 @@ public final class Retention {
             }
         });
         expired.tailSet(oldestKept).clear();
+        expired.removeAll(claimed);
         var kept = new TreeSet<>(catalog.unreadable().keySet());
         catalog.backups().forEach(backup -> kept.add(backup.number()));
         kept.removeAll(expired);

@@ -6,6 +6,7 @@ import io.aitta.tools.backup.BackupRepository.Catalog;
 import io.aitta.tools.backup.ContinuousBackup.Tuning;
 import io.aitta.tools.backup.LogBatch.Gap;
 import io.aitta.tools.backup.Manifest.Scope;
+import io.aitta.tools.transfer.Failures;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -128,10 +129,10 @@ public final class ScheduledBackup {
      */
     @SuppressWarnings("try")
     public Backup run() throws IOException {
+        fullBackups.checkPossible(repository.catalog());
+        BackupCreator.tablesIn(source.topology(), options.scope());
         try (var lock = repository.storage().lock(BackupRepository.LOCK).orElse(null)) {
             var catalog = repository.catalog();
-            fullBackups.checkPossible(catalog);
-            BackupCreator.tablesIn(source.topology(), options.scope());
             Optional<Closeable> logLock;
             try {
                 logLock = repository.storage().lock(BackupLog.LOCK);
@@ -283,7 +284,7 @@ public final class ScheduledBackup {
             try {
                 return step.run();
             } catch (AittaException failure) {
-                if (!PartitionBackup.isRetryable(failure) || isOverdue(startNanos)) {
+                if (!Failures.isTemporary(failure) || isOverdue(startNanos)) {
                     throw failure;
                 } else if (retries == 0) {
                     progress.warn("a request failed, and is retried: " + failure.messageWithReason());

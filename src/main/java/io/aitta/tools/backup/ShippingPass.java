@@ -16,6 +16,7 @@ import io.aitta.tools.backup.PartitionPoller.Changes;
 import io.aitta.tools.backup.PartitionPoller.Id;
 import io.aitta.tools.backup.PartitionPoller.Request;
 import io.aitta.tools.transfer.BinlogCursor.Position;
+import io.aitta.tools.transfer.Failures;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -121,6 +122,9 @@ final class ShippingPass {
         try {
             return sources.indexes().of(table, known);
         } catch (AittaException unavailable) {
+            if (Failures.isDenial(unavailable)) {
+                throw unavailable;
+            }
             withUnreadIndexes.add(table.getName());
             return known != null && known.definition().epoch() == table.getCreatedEpoch()
                     ? known.definition().indexes()

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -50,6 +51,9 @@ public final class S3Storage implements BackupStorage {
 
     /** The limit for the parts of one object that are sent or fetched in the background. */
     private static final int IN_FLIGHT_BYTES = 3 * PART_BYTES;
+
+    /** A continuous backup that may only not delete still protects the data, so that must not end it. */
+    private static final Set<String> ESSENTIAL_ACTIONS = Set.of("list", "read", "write");
 
     private static final int NOT_FOUND = 404;
     private static final int CONFLICT = 409;
@@ -417,8 +421,18 @@ public final class S3Storage implements BackupStorage {
         try {
             return request.get();
         } catch (SdkException e) {
-            throw new BackupException("cannot " + action + " '" + locate(name) + "': " + explain(e), e);
+            String sentence = "cannot " + action + " '" + locate(name) + "': " + explain(e);
+            throw ESSENTIAL_ACTIONS.contains(action) && isDenial(e)
+                    ? new BackupException.Denied(sentence)
+                    : new BackupException(sentence, e);
         }
+    }
+
+    /** The SDK corrects a wrong local clock by the server's response, so that rejection is temporary. */
+    private static boolean isDenial(SdkException failure) {
+        return failure instanceof S3Exception rejected
+                && (rejected.statusCode() == 401 || rejected.statusCode() == 403)
+                && !rejected.isClockSkewException();
     }
 
     private String explain(SdkException failure) {

@@ -53,7 +53,7 @@ public final class KeySnapshots {
                     receive(key, canStopped, rows);
                     break;
                 } catch (AittaException e) {
-                    if (tries == TRIES || !PartitionRows.isTemporary(e) || e.reason() == ErrorReason.INTERRUPTED) {
+                    if (tries == TRIES || !Failures.isTemporary(e) || e.reason() == ErrorReason.INTERRUPTED) {
                         throw e;
                     }
                     partitions = List.of();

@@ -4,14 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import io.aitta.client.AittaException.Rejected;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.BackupRecord;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
@@ -30,7 +28,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -75,10 +72,6 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
     /** The time after which a read from a silent node is aborted. */
     public static final Duration SILENCE = Duration.ofSeconds(10);
 
-    /** The rejections after which another attempt may succeed: a snapshot was lost, or a split is in progress. */
-    private static final Set<ErrorReason> TEMPORARY =
-            Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED, ErrorReason.BAD_PARTITIONS);
-
     private final Use use;
     private final BiConsumer<ByteString, ListIndex> onList;
     private final FileChannel file;
@@ -104,13 +97,6 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
                 StandardOpenOption.READ,
                 StandardOpenOption.WRITE,
                 StandardOpenOption.DELETE_ON_CLOSE);
-    }
-
-    /** Whether a read of a partition that has failed in this way may succeed later. */
-    public static boolean isTemporary(Exception failure) {
-        return !(failure instanceof Rejected rejected)
-                || rejected.kind() == Rejected.Kind.EXHAUSTED
-                || TEMPORARY.contains(rejected.reason());
     }
 
     private Failure cannotWrite(IOException cause) {

@@ -522,7 +522,7 @@ class GrantMatrixTest {
                 .contains("needs the grant 'read-only' for all tables");
 
         Path file = dir.resolve("keys.jsonl");
-        String advice = "--consistency eventual --overwrite";
+        String advice = "--consistency eventual";
         assertThat(run.apply("-t split export " + file).err()).contains(advice);
         for (String export : List.of("-t split export " + file + " " + advice, "-t one export --overwrite " + file)) {
             var exported = run.apply(export);

@@ -229,7 +229,7 @@ class BackupCreatorTest extends BackupFixture {
             put("t", "key-" + number, "changed");
             var options = new ScheduledBackup.Options(Manifest.Scope.CLUSTER, false, false, 3, true);
             var made = new ScheduledBackup(repository, source, options, now -> {}, warning -> {}).run();
-            Retention.apply(repository, made, OptionalInt.of(3));
+            Retention.apply(repository, made, OptionalInt.of(3), warning -> {});
             assertThat(made.holdsAllData()).as("backup %d is full", number).isEqualTo(number % 3 == 1);
             var report = new BackupVerifier(repository, bytes -> {}).run();
             assertThat(report.problems()).isEmpty();

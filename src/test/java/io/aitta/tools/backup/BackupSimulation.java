@@ -379,7 +379,7 @@ final class BackupSimulation implements AutoCloseable {
         boolean isResumed =
                 made.startedMillis() < history.get(moment).clockMillis() || made.startedMillis() > world.clockMillis();
         numbered.put(made.number(), isResumed ? 0 : moment);
-        Retention.apply(world.repository, made, keep).forEach(numbered::remove);
+        Retention.apply(world.repository, made, keep, warning -> {}).forEach(numbered::remove);
         return made;
     }
 

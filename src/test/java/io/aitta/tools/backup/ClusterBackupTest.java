@@ -63,15 +63,19 @@ class ClusterBackupTest {
             run(node, "backup key create " + dir.resolve("backup.key"));
             run(node, "backup create " + encrypted);
             run(node, "user revoke app");
+            run(node, "config reset quota.user.batch");
             var again = as(admin, node, "restore " + backups + " --overwrite");
             assertThat(again.err()).contains("users are not restored into their own cluster");
             assertThat(again.status()).isZero();
+            assertThat(again.err()).contains("aitta.quota.user.batch = keys=1000,bytes=10MiB is not restored");
+            assertThat(run(node, "config show")).doesNotContain("quota.user.batch");
             assertThat(run(node, "user list")).doesNotContain("app");
         }
         try (var node = start()) {
             as(admin, node, "backup create " + backups + " --keep 1")
                     .fails(3, "each cluster needs a directory or prefix of its own\n");
             createUser(node, "reader", "admin");
+            run(node, "config set slow-log.entries 55");
 
             var untrusted = as(admin, node, "restore " + backups);
             assertThat(untrusted.out()).contains("2 keys", "left out 4 users");
@@ -136,6 +140,11 @@ class ClusterBackupTest {
     private void fill(AittaNode node) throws IOException {
         run(node, "table create shop --partitions 3 --default-ttl 7d");
         run(node, "-t shop set order paid");
+        run(node, "config set quota.user.batch keys=1000,bytes=10MiB");
+        run(node, "config set quota.table.logs.* keys=5");
+        run(node, "config set limits.execution-time 1500ms");
+        run(node, "config set slow-log.entries 77");
+        run(node, "region place -t shop --voters east");
         app = createUser(node, "app", "read-write");
         run(node, "user create web monitor --certificate CN=web");
         run(node, "user create guest read-only --expires 2999-01-01T00:00:00Z");
@@ -155,6 +164,7 @@ class ClusterBackupTest {
     private void backUp(AittaNode node) throws IOException {
         String reader = createUser(node, "reader", "read-only");
         as(reader, node, "backup create " + backups).fails(3, "--tables-only makes a backup without them\n");
+        assertThat(backups).isEmptyDirectory();
         assertThat(as(reader, node, "backup create " + backups + " --tables-only")
                         .status())
                 .isZero();
@@ -166,12 +176,18 @@ class ClusterBackupTest {
 
         Eventually.holds(() -> assertThat(lastSuccessMillis(node))
                 .isEqualTo(made.get("started_millis").asLong()));
-        assertThat(run(node, "backup describe " + backups)).contains("4 users, 5 scripts");
+        assertThat(run(node, "backup describe " + backups)).contains("4 users, 5 scripts, 4 settings");
     }
 
     private void hasEverything(AittaNode node) throws IOException {
         assertThat(run(node, "-t shop get order")).isEqualTo("paid\n");
         assertThat(run(node, "table list")).containsPattern("shop .* 3 .* 7d ");
+        assertThat(run(node, "config show"))
+                .containsPattern("quota.user.batch +keys=1000,bytes=10MiB ")
+                .containsPattern("quota.table.logs.\\* +keys=5 ")
+                .containsPattern("limits.execution-time +1500ms ")
+                .containsPattern("slow-log.entries +55 ");
+        assertThat(run(node, "-o json query")).containsPattern("\"voter_zones\":\\[\"east\"]");
         assertThat(run(node, "user list")).contains("CN=web", "token until 2999-01-01T00:00:00Z");
         try (var redis = redis(node, app);
                 var other = redis(node, admin)) {
@@ -200,7 +216,9 @@ class ClusterBackupTest {
     private AittaNode.Builder builder() throws IOException {
         admin = Tokens.create();
         Path tokens = Files.writeString(dir.resolve("tokens"), "ops " + Tokens.hashed(admin) + " admin\n");
-        return AittaNode.builder().set("aitta.security.token-file", tokens.toString());
+        return AittaNode.builder()
+                .set("aitta.security.token-file", tokens.toString())
+                .set("aitta.node.zone", "east");
     }
 
     /** Returns the user's token, once the node accepts it. */

@@ -278,7 +278,7 @@ class ContinuousBackupTest extends BackupFixture {
     @Test
     void aRevokedUserLeavesTheLogBeforeTheNextReport() throws IOException {
         source.clusterData =
-                new ClusterData(List.of(User.newBuilder().setName("eve").build()), List.of());
+                new ClusterData(List.of(User.newBuilder().setName("eve").build()), List.of(), Map.of(), Map.of());
         begin();
         backup.report();
         ship();

@@ -70,7 +70,8 @@ class EncryptedBackupTest {
 
         world.pass(BackupWorld.HOUR);
         ship(process);
-        Retention.apply(world.repository, world.backUpBeside(false), OptionalInt.of(1));
+        files.remove(Claims.ofContinuous(Manifest.Scope.CLUSTER));
+        Retention.apply(world.repository, world.backUpBeside(false), OptionalInt.of(1), warning -> {});
         assertThat(unusedKeys()).containsExactly(first);
         Files.write(
                 keys.file(),
@@ -127,11 +128,13 @@ class EncryptedBackupTest {
         }
         var made = world.backUp(true, false);
         files.put("000005.json", files.get("000004.json"));
-        assertThat(Retention.apply(world.repository, made, OptionalInt.of(4))).isEmpty();
+        assertThat(Retention.apply(world.repository, made, OptionalInt.of(4), warning -> {}))
+                .isEmpty();
 
         files.remove("000005.json");
         files.get("000001.json")[100] ^= 1;
-        assertThat(Retention.apply(world.repository, made, OptionalInt.of(2))).containsExactly(2);
+        assertThat(Retention.apply(world.repository, made, OptionalInt.of(2), warning -> {}))
+                .containsExactly(2);
         assertThat(files.keySet()).contains("000001.json").anyMatch(name -> name.startsWith("000001-"));
     }
 

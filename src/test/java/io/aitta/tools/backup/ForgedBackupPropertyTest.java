@@ -124,7 +124,7 @@ class ForgedBackupPropertyTest {
                 world.pass(100);
                 boolean isFull = step % 6 == 0;
                 if (seed % 2 == 0) {
-                    Retention.apply(world.repository, world.backUp(isFull, false), OptionalInt.of(8));
+                    Retention.apply(world.repository, world.backUp(isFull, false), OptionalInt.of(8), warning -> {});
                 } else {
                     world.ship(process);
                     location.everStored().putAll(location.files());

@@ -3,6 +3,7 @@ package io.aitta.tools.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.SlotRange;
+import io.aitta.platform.config.Directories;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.tools.backup.Manifest.PartitionFile;
 import io.aitta.tools.backup.Manifest.Scope;
@@ -10,6 +11,9 @@ import io.aitta.tools.backup.Manifest.TableBackup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -22,6 +26,7 @@ class RetentionTest {
     @TempDir
     private Path root;
 
+    private final List<String> warnings = new ArrayList<>();
     private Manifest newest;
     private int lastNumber;
 
@@ -45,7 +50,7 @@ class RetentionTest {
     }
 
     private List<Integer> deletedToKeep(int keep) throws IOException {
-        return Retention.apply(BackupRepository.in(root), newest, OptionalInt.of(keep));
+        return Retention.apply(BackupRepository.in(root), newest, OptionalInt.of(keep), warnings::add);
     }
 
     @Test
@@ -57,7 +62,93 @@ class RetentionTest {
         assertThat(deletedToKeep(5)).isEmpty();
         assertThat(deletedToKeep(2)).containsExactly(1);
         assertThat(deletedToKeep(1)).containsExactly(2, 3);
-        assertThat(root.toFile().list()).containsExactlyInAnyOrder("000004.json", newest.directory());
+        assertThat(root.toFile().list()).containsExactlyInAnyOrder("000004.json", newest.directory(), "claims");
+    }
+
+    private List<Integer> runSchedule(Scope scope, int keep) throws IOException {
+        backUp(scope);
+        return deletedToKeep(keep);
+    }
+
+    @Test
+    void eachScheduleKeepsItsOwnNewestBackups() throws IOException {
+        assertThat(runSchedule(Scope.CLUSTER, 2)).isEmpty();
+        assertThat(runSchedule(Scope.of("t"), 1)).isEmpty();
+        assertThat(runSchedule(Scope.CLUSTER, 1)).isEmpty();
+        assertThat(runSchedule(Scope.CLUSTER, 1)).containsExactly(3);
+        assertThat(runSchedule(Scope.CLUSTER, 2)).isEmpty();
+        assertThat(runSchedule(Scope.CLUSTER, 2)).containsExactly(1);
+        assertThat(root.resolve("claims/keep-1").toFile().list()).containsExactlyInAnyOrder("2", "4");
+        assertThat(warnings).anyMatch(warning -> warning.contains("delete '" + root.resolve("claims/keep-2") + "'"));
+
+        Directories.delete(root.resolve("claims/keep-2"));
+        warnings.clear();
+        assertThat(runSchedule(Scope.CLUSTER, 1)).containsExactly(4, 5, 6);
+        assertThat(warnings).isEmpty();
+    }
+
+    @Test
+    void keepDeletesNothingOfAContinuousBackupEvenWhileThatIsStopped() throws IOException {
+        try (var world = new BackupWorld(root)) {
+            var process = world.start();
+            world.ship(process);
+            process.backUpIfDue();
+            world.ship(process);
+            world.ship(process);
+            String early = Instant.ofEpochMilli(world.clockMillis() - 1_000).toString();
+            process.close();
+            world.pass(BackupWorld.HOUR);
+
+            var made = world.backUp(true, false);
+            assertThat(Retention.apply(world.repository, made, OptionalInt.of(1), warnings::add))
+                    .isEmpty();
+
+            assertThat(world.restore(early).content()).containsKey("a");
+            assertThat(warnings).singleElement().asString().contains("continuous backup", "claims/follow'");
+            world.storage.delete("claims/follow");
+            assertThat(Retention.apply(world.repository, made, OptionalInt.of(1), warnings::add))
+                    .containsExactly(1);
+        }
+    }
+
+    @Test
+    void theRetentionOfAContinuousBackupDeletesNothingThatAScheduleKeeps() throws IOException {
+        try (var world = new BackupWorld(root)) {
+            Retention.apply(world.repository, world.backUp(true, false), OptionalInt.of(4), warnings::add);
+            world.retention = Optional.of(Duration.ofHours(1));
+            var process = world.start();
+            for (int hour = 0; hour < 5; hour++) {
+                world.ship(process);
+                while (process.backUpIfDue()) {
+                    world.ship(process);
+                }
+                world.pass(BackupWorld.HOUR + 120_000);
+            }
+            assertThat(world.repository.catalog().backups())
+                    .extracting(Backup::number)
+                    .contains(1)
+                    .doesNotContain(2);
+            assertThat(world.restore("1").content()).containsKey("a");
+        }
+    }
+
+    @Test
+    void aWrongClockAgesNoBackupWhenTheLogStartsAgain() throws IOException {
+        try (var world = new BackupWorld(root)) {
+            world.backUp(true, false);
+            world.backUp(true, false);
+            world.storage.deleteDirectory(BackupLog.DIRECTORY);
+            world.clockErrorMillis = 30 * BackupWorld.DAY;
+            world.retention = Optional.of(Duration.ofDays(7));
+            var process = world.start();
+            world.ship(process);
+
+            process.backUpIfDue();
+
+            assertThat(world.repository.catalog().backups())
+                    .extracting(Backup::number)
+                    .contains(1, 2);
+        }
     }
 
     @Test
@@ -99,7 +190,7 @@ class RetentionTest {
         backUp(Scope.CLUSTER);
         String running = beginRun(2);
         Files.createDirectory(root.resolve("000001-of-a-user"));
-        Retention.apply(BackupRepository.in(root), newest, OptionalInt.empty());
+        Retention.apply(BackupRepository.in(root), newest, OptionalInt.empty(), warning -> {});
         assertThat(root.toFile().list())
                 .doesNotContain(failed)
                 .contains(running, newest.directory(), "000001-of-a-user");

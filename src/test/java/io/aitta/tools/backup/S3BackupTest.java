@@ -91,7 +91,7 @@ class S3BackupTest extends BackupFixture {
         }
         assertThat(succeeds("backup list " + url)).matches("NUMBER.*\n *3 .*whole.*\n *4 .*changes.*\n");
         assertThat(s3.keys(prefix))
-                .allMatch(key -> key.matches(prefix + "(00000[34].*|log/.*|notes.txt)"))
+                .allMatch(key -> key.matches(prefix + "(00000[34].*|log/.*|claims/keep-2/[34]|notes.txt)"))
                 .contains(prefix + "notes.txt");
         assertThat(succeeds("backup verify " + url)).contains("2 backups", "no corruption found");
         restoresAsItIs();

@@ -20,6 +20,7 @@ import io.aitta.proto.v1.FinishLoadRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.LoadProgress;
 import io.aitta.proto.v1.LoadRequest;
+import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableLoad;
@@ -219,6 +220,21 @@ final class SimulatedTarget implements RestoreTarget, LoadTarget {
 
     @Override
     public void setLearners(String table, String zone, int count) {}
+
+    @Override
+    public void setPlacement(SetPlacementRequest request) {
+        throw new AssertionError("the simulated clusters have no zones");
+    }
+
+    @Override
+    public Map<String, String> settings() {
+        return Map.of();
+    }
+
+    @Override
+    public void setSetting(String key, String value) {
+        throw new AssertionError("the simulated clusters have no settings");
+    }
 
     @Override
     public void storeScript(StoredScript script) {}

@@ -144,13 +144,13 @@ class TableSwitchTest {
         load("c");
         world.backUp(false, false);
         write("c", "new");
-        assertThat(Retention.apply(world.repository, world.backUp(false, false), OptionalInt.of(1)))
+        assertThat(Retention.apply(world.repository, world.backUp(false, false), OptionalInt.of(1), warning -> {}))
                 .isEmpty();
         assertThat(tablesOfBackups()).containsExactly("ab", "a", "c");
         assertThat(world.restore("").content()).isEqualTo(world.node.content());
         assertThat(world.restore("4").content()).isEqualTo(Map.of("a", LOADED, "b", OLD, "c", LOADED));
 
-        assertThat(Retention.apply(world.repository, world.backUp(true, false), OptionalInt.of(1)))
+        assertThat(Retention.apply(world.repository, world.backUp(true, false), OptionalInt.of(1), warning -> {}))
                 .containsExactly(1, 2, 3, 4, 5);
         assertThat(world.restore("").content()).isEqualTo(world.node.content());
         assertThat(world.verify()).isEmpty();

@@ -2,6 +2,7 @@ package io.aitta.tools.backup.restore;
 
 import io.aitta.client.AittaException;
 import io.aitta.common.Exceptions;
+import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
@@ -76,6 +77,7 @@ public final class Restore {
      * @param replacedEarlier the number of tables that the interrupted restore had replaced; their keys are not counted
      * @param usersLeftOut the number of the backup's users that another cluster than their own has rejected, or that
      *     are not authenticated
+     * @param settingsLeftOut the number of the backup's settings that another cluster than their own has rejected
      * @param warnings a message for each thing that could not be restored as it was, such as a user or a number of
      *     replicas
      */
@@ -90,6 +92,7 @@ public final class Restore {
             int scripts,
             int users,
             int usersLeftOut,
+            int settingsLeftOut,
             List<String> warnings) {}
 
     /**
@@ -205,12 +208,19 @@ public final class Restore {
             pending.forEach(table ->
                     loads.generationOf(table).ifPresent(now -> before.warnOfChangedOptions(now, warnings::add)));
             try {
+                var settings =
+                        new SettingsRestore(target, clusterData, plan.backup().clusterId(), warnings::add);
+                settings.restoreZones(tables.stream().map(RestoredTable::name).toList());
                 var restored = tables.stream()
                         .map(table -> complete(
                                 table, loads.generationOf(table).orElseGet(() -> before.existing(table.name()))))
                         .toList();
                 var users = restoreClusterData(plan.backup(), clusterData, tables);
                 tables.forEach(this::awaitIndexes);
+                // Last, so that no quota slows the restore down.
+                int settingsLeftOut = settings.restoreSettings();
+                // Moving the orchestrator may restart nodes.
+                settings.restoreZones(List.of(PartitionId.META.table()));
                 return new Result(
                         plan.backup().number(),
                         plan.backup().startedMillis(),
@@ -222,10 +232,11 @@ public final class Restore {
                         clusterData.scripts().size(),
                         users.restored(),
                         users.leftOut(),
+                        settingsLeftOut,
                         warnings());
             } catch (RuntimeException failure) {
                 warnings.add(
-                        "the restore is incomplete: all tables are replaced, but learners, scripts and users may be missing,"
+                        "the restore is incomplete: all tables are replaced, but learners, scripts, users and settings may be missing,"
                                 + " and search indexes may not be built yet. Repeat the command with --resume");
                 throw failure;
             }

@@ -8,20 +8,25 @@ import io.aitta.client.ScanOptions;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ListSettingsRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.ListUsersRequest;
+import io.aitta.proto.v1.SetPlacementRequest;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.User;
+import io.aitta.tools.backup.ClusterData;
 import io.aitta.tools.transfer.IndexDefinitions;
 import io.aitta.tools.transfer.ToolServices;
 import io.aitta.tools.transfer.load.LoadTarget;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.DoubleConsumer;
@@ -56,6 +61,13 @@ public interface RestoreTarget {
     void setLearners(String table, String zone, int count);
 
     void storeScript(StoredScript script);
+
+    void setPlacement(SetPlacementRequest request);
+
+    /** See {@link ClusterData#settings}. */
+    Map<String, String> settings();
+
+    void setSetting(String key, String value);
 
     /**
      * Whether the target is the cluster with this id, or has replaced that cluster by {@code --force-new-cluster} or a
@@ -141,6 +153,24 @@ public interface RestoreTarget {
                     .setTable(table)
                     .setZone(zone)
                     .setCount(count)
+                    .build());
+        }
+
+        @Override
+        public void setPlacement(SetPlacementRequest request) {
+            admin().setPlacement(request);
+        }
+
+        @Override
+        public Map<String, String> settings() {
+            return ClusterData.settingsIn(admin(deadline).listSettings(ListSettingsRequest.getDefaultInstance()));
+        }
+
+        @Override
+        public void setSetting(String key, String value) {
+            admin().setSetting(SetSettingRequest.newBuilder()
+                    .setKey(key)
+                    .setValue(value)
                     .build());
         }
 

@@ -92,7 +92,7 @@ final class BackupCommand extends CommandGroup {
             name = "create",
             description = {
                 "Backs up the cluster, or one table, while clients use it.",
-                "The backup has all tables with their settings, the users and the scripts, which takes an administrator's token. "
+                "The backup has all tables with their options, the users, the scripts and the cluster's settings, which takes an administrator's token. "
                         + "It has every write that was acknowledged before the command began. Each partition "
                         + "is stored as of one point in time. The first backup in LOCATION is full. Later ones are "
                         + "incremental: they add the changes to a log, if the cluster still keeps all of them. If a "
@@ -134,8 +134,9 @@ final class BackupCommand extends CommandGroup {
         @Option(
                 names = "--keep",
                 paramLabel = "N",
-                description = "Then delete all but the newest N backups and those that they need, and make every Nth "
-                        + "backup a full one (default: delete none).")
+                description =
+                        "Then delete all but the newest N backups and those that they need, and make every Nth "
+                                + "backup a full one (default: delete none). The backups of --follow, and those made with another --keep, stay.")
         private @Nullable Integer keep;
 
         @Option(names = "--full", description = "Make a full backup, even if there are earlier ones.")
@@ -144,7 +145,9 @@ final class BackupCommand extends CommandGroup {
         @Option(names = "--resume", description = "Continue the full backup that was interrupted, if there is one.")
         private boolean resume;
 
-        @Option(names = "--tables-only", description = "Leave out users and scripts. A read-only token is then enough.")
+        @Option(
+                names = "--tables-only",
+                description = "Leave out users, scripts and settings. A read-only token is then enough.")
         private boolean tablesOnly;
 
         @Option(
@@ -283,7 +286,8 @@ final class BackupCommand extends CommandGroup {
                             .setStartedMillis(made.startedMillis())
                             .build());
                 }
-                return Retention.apply(backups, made, keep == null ? OptionalInt.empty() : OptionalInt.of(keep));
+                return Retention.apply(
+                        backups, made, keep == null ? OptionalInt.empty() : OptionalInt.of(keep), this::warn);
             } catch (AittaException e) {
                 throw CommandException.rejected(
                         complete + "the cluster did not record it: " + CommandException.describe(e));
@@ -430,7 +434,7 @@ final class BackupCommand extends CommandGroup {
             description = {"Shows the content of a backup, table by table.", "This needs no cluster.", S3_HELP},
             footerHeading =
                     """
-            JSON: {"number","cluster","users","scripts",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
+            JSON: {"number","cluster","users","scripts","settings",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
             "sharded","replicas","events","bytes","files":[{"partition","slots","index",\
             "timestamp_millis","events","bytes","crc32c","segments":[{"number","changes","events","bytes",\
             "crc32c","digest"}]}]}]}; an incremental backup has "base", "batch" and "tables":[{"name","partitions","events"}]
@@ -479,7 +483,8 @@ final class BackupCommand extends CommandGroup {
                             + (manifest.scope().tablesOnly()
                                     ? "; tables only"
                                     : "; " + Text.count(data.users().size(), "user") + ", "
-                                            + Text.count(data.scripts().size(), "script"))
+                                            + Text.count(data.scripts().size(), "script") + ", "
+                                            + Text.count(data.settings().size(), "setting"))
                             + "\n"
                             + new TextTable<TableBackup>()
                                     .column("TABLE", TableBackup::name)
@@ -492,6 +497,7 @@ final class BackupCommand extends CommandGroup {
                             .put("cluster", manifest.clusterId())
                             .put("users", data.users().size())
                             .put("scripts", data.scripts().size())
+                            .put("settings", data.settings().size())
                             .set("tables", Json.array(manifest.tables(), DescribeCommand::json)));
         }
 

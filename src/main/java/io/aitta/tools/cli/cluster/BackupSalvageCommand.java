@@ -93,7 +93,8 @@ final class BackupSalvageCommand extends CliCommand {
 
         @Override
         public ClusterData clusterData() {
-            return new ClusterData(tables.users(), List.of());
+            return new ClusterData(
+                    tables.users(), List.of(), tables.settings(), ClusterData.zonesIn(tables.topology()));
         }
 
         @Override

@@ -33,12 +33,14 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "restore",
         description = {
-            "Restores the tables, scripts and users of a backup, or one table, into the cluster.",
+            "Restores the tables, scripts, users and settings of a backup, or one table, into the cluster.",
             "This can be another cluster, with other numbers of partitions. Tables get "
                     + "their old options, numbers of replicas and search indexes. A table that has data is rejected, unless --overwrite allows the "
                     + "loss of this data. Keys expire at the same time as before.",
             "Users are restored only into another cluster, and never replace a user of the same name. If the backup is "
                     + "not encrypted, they also need --with-users. The exit code is 1 if everything else is restored, but a user is left out.",
+            "Another cluster also gets the quotas, the other values of 'config set' and the zones of voters, unless it has set its own. "
+                    + "The exit code is 1 if it rejects a setting.",
             "Each table is loaded beside the existing one, so the nodes need space for both. No table is replaced until all are "
                     + "loaded and verified, so a corrupt file changes nothing. If the log of a continuous backup lacks changes that "
                     + "are needed, the command fails, and names a state that can be restored.",
@@ -47,7 +49,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading =
                 """
-        JSON: {"number","started_millis","log_until_millis","rows","bytes","replaced_earlier","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","started_millis","log_until_millis","rows","bytes","replaced_earlier","scripts","users","users_left_out","settings_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -104,7 +106,7 @@ final class RestoreCommand extends AdminCliCommand {
                             + "tables had been replaced already.")
     private boolean resume;
 
-    @Option(names = "--tables-only", description = "Leave out users and scripts.")
+    @Option(names = "--tables-only", description = "Leave out users, scripts and settings.")
     private boolean tablesOnly;
 
     @Option(
@@ -218,6 +220,8 @@ final class RestoreCommand extends AdminCliCommand {
                         + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));
-        return result.usersLeftOut() > 0 || hasLoadedNothing ? ExitStatus.INCOMPLETE : ExitStatus.DONE;
+        return result.usersLeftOut() + result.settingsLeftOut() > 0 || hasLoadedNothing
+                ? ExitStatus.INCOMPLETE
+                : ExitStatus.DONE;
     }
 }

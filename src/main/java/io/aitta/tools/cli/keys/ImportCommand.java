@@ -339,7 +339,13 @@ final class ImportCommand extends CliCommand {
     }
 
     private Path progressFile(Path source) {
-        return progressFile != null ? progressFile : FileRows.sidecarOf(source);
+        Path file = progressFile != null ? progressFile : FileRows.sidecarOf(source);
+        if (ifAbsent && !transfer.resume() && Files.exists(file)) {
+            throw CommandException.badInput(
+                    Text.quote(file.toString()) + " is from an interrupted import, and --if-absent would keep"
+                            + " a collection that it has left incomplete. Add --resume. If no collection is affected, delete that file instead");
+        }
+        return file;
     }
 
     private boolean skipsLine(Failure<FileRows.Line> failure) {

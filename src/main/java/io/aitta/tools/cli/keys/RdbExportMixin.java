@@ -83,8 +83,11 @@ final class RdbExportMixin {
                         throw CommandException.badInput(
                                 "--target is redis, redis-7 or valkey, not " + Text.quote(target));
                 };
-        return new RdbExport.Plan(
+        var plan = new RdbExport.Plan(
                 file(transfer, overwrite), databases(), isWanted, dialect, overwrite, transfer.resume());
+        var source = BackupSource.of(command().client(), command().settings().timeout());
+        plan.databases().values().forEach(source::requirePermission);
+        return plan;
     }
 
     private static Path file(TransferMixin transfer, boolean overwrite) throws IOException {

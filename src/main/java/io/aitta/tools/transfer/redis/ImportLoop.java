@@ -2,6 +2,7 @@ package io.aitta.tools.transfer.redis;
 
 import com.google.common.base.Throwables;
 import io.aitta.kv.rows.LiveImportState;
+import io.aitta.tools.transfer.Failures;
 import io.aitta.tools.transfer.redis.Shards.Shard;
 import java.io.IOException;
 import java.time.Duration;
@@ -146,7 +147,14 @@ final class ImportLoop {
                     host.sleep(waitMillis);
                 }
             } catch (IOException e) {
-                disconnect(primary, String.valueOf(Throwables.getRootCause(e).getMessage()));
+                String cause = String.valueOf(Throwables.getRootCause(e).getMessage());
+                if (Failures.isDenial(e)) {
+                    state.drain();
+                    state.saveIfChanged(true);
+                    throw new TransferFailure(
+                            primary.address() + ": " + cause + "; correct the user, and continue with --resume");
+                }
+                disconnect(primary, cause);
             }
         }
     }
@@ -362,7 +370,7 @@ final class ImportLoop {
         } catch (IOException e) {
             canStopped();
             String problem = "a new snapshot is not loaded: " + e.getMessage();
-            if (++failedLoads == FAILED_LOADS) {
+            if (++failedLoads == FAILED_LOADS || Failures.isDenial(e)) {
                 throw new TransferFailure(problem + "; remove the cause and continue with --resume");
             }
             target.warn(problem + "; trying again");

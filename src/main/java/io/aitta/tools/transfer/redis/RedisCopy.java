@@ -5,6 +5,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.Event;
 import io.aitta.redis.codec.ListIndexes;
+import io.aitta.tools.transfer.ClusterClock;
 import io.aitta.tools.transfer.redis.RedisExporter.Mode;
 import java.io.IOException;
 import java.util.HashMap;
@@ -46,6 +47,9 @@ final class RedisCopy {
             ExportProgress progress)
             throws IOException {
         var start = table.initialState(mode, redis.checkServer());
+        if (!progress.hasBegun()) {
+            redis.checkClock(new ClusterClock(table.client()));
+        }
         var stored = redis.open();
         if (stored.isPresent()) {
             requireResumable(address, stored.get(), start, resume || mode == Mode.FINISH || progress.hasBegun());

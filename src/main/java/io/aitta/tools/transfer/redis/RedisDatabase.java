@@ -13,6 +13,7 @@ import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -65,6 +66,7 @@ final class RedisDatabase implements AutoCloseable {
     static final int BATCH_BYTES = 1 << 20;
 
     private static final int SCAN_KEYS = 1_000;
+    private static final long MAX_CLOCK_DIFFERENCE_MILLIS = 30_000;
     private static final Pattern TEMPORARY_ERROR = Pattern.compile("(LOADING|BUSY|READONLY|MASTERDOWN|NOREPLICAS) ");
 
     private final RedisAddress address;
@@ -128,6 +130,22 @@ final class RedisDatabase implements AutoCloseable {
         return info.stream()
                 .filter(line -> line.startsWith("run_id:") || line.startsWith("evicted_keys:"))
                 .collect(Collectors.joining(" "));
+    }
+
+    /**
+     * Keys keep their expiry times, so a server whose clock is ahead would delete them at once.
+     *
+     * @param clock the cluster's time
+     */
+    void checkClock(LongSupplier clock) throws IOException {
+        long before = clock.getAsLong();
+        long millis =
+                1_000 * Long.parseLong(call("TIME").getElements(0).getText().toStringUtf8());
+        if (millis < before - MAX_CLOCK_DIFFERENCE_MILLIS || millis > clock.getAsLong() + MAX_CLOCK_DIFFERENCE_MILLIS) {
+            throw new TransferFailure(address + " has the time " + Instant.ofEpochMilli(millis)
+                    + ", and the cluster has " + Instant.ofEpochMilli(before)
+                    + ", so keys would expire at wrong times; correct the wrong clock");
+        }
     }
 
     /** Must be called before any method that reads or writes keys. Returns the state of an earlier export. */

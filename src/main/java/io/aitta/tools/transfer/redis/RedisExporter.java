@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.redis.codec.RedisEdits;
+import io.aitta.tools.transfer.Failures;
 import io.aitta.tools.transfer.PartitionRows;
 import io.aitta.tools.transfer.TableFollower;
 import java.io.IOException;
@@ -124,7 +125,7 @@ public final class RedisExporter {
                     session.run(mode, check);
                     return progress.result(true);
                 } catch (IOException | AittaException e) {
-                    if (!progress.hasBegun() || !PartitionRows.isTemporary(e)) {
+                    if (!progress.hasBegun() || !Failures.isTemporary(e)) {
                         throw e;
                     }
                     progress.awaitRetry((e instanceof IOException ? address + ": " : "") + e.getMessage());

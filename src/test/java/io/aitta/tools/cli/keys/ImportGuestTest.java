@@ -30,6 +30,18 @@ class ImportGuestTest extends LiveImportFixture {
         waitSentinelAndFailoverRelyOnlyOnRealReplicas(Current.REDIS_8);
     }
 
+    @Test
+    void anImportDoesNotConnectAgainAfterRedisHasDeniedIt() throws IOException {
+        var primary = start(Current.VALKEY, "");
+        try (var importer = follow(primary)) {
+            primary.client().call("ACL", "SETUSER", "default", "-psync");
+            primary.client().call("CLIENT", "KILL", "TYPE", "replica");
+            assertThat(importer.exit().err()).containsOnlyOnce("NOPERM").contains("continue with --resume");
+        }
+        primary.client().call("ACL", "SETUSER", "default", "+psync");
+        succeed(importing(primary, "--finish"));
+    }
+
     private void waitSentinelAndFailoverRelyOnlyOnRealReplicas(Current kind) throws IOException {
         var primary = start(kind, "");
         try (var importer = follow(primary)) {

@@ -185,6 +185,16 @@ class TransferCommandsTest extends SingleNodeFixture {
     }
 
     @Test
+    void aCollectionThatAnInterruptedImportHasBegunIsNotKeptAsExisting() throws Exception {
+        String first = "{\"key\":\"s\",\"type\":\"set\",\"offset\":0,\"value\":[[\"a\"]]}\n";
+        Path file = Files.writeString(dir.resolve("rows.jsonl"), first + "{");
+        assertThat(shell.runLine("import --if-absent " + file).status()).isEqualTo(2);
+        Files.writeString(file, first + first.replace(":0,", ":1,").replace("[\"a", "[\"b"));
+
+        shell.runLine("import --if-absent " + file).fails(2, "delete that file instead\n");
+    }
+
+    @Test
     void anInvalidRowIsNamedByFileAndLineAndStopsTheImportOrIsSkipped() throws Exception {
         Path file = Files.writeString(
                 dir.resolve("bad.jsonl"),

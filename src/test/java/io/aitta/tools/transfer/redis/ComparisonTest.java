@@ -93,6 +93,18 @@ class ComparisonTest extends SingleNodeFixture {
     }
 
     @Test
+    void anExportRejectsAServerWhoseClockDiffersFromTheClusters() throws IOException {
+        var clock = new ClusterClock(aitta.client());
+        try (var database = new RedisDatabase(address(server), System::nanoTime)) {
+            database.checkClock(clock);
+            for (long error : new long[] {-7_200_000, 7_200_000}) {
+                assertThatThrownBy(() -> database.checkClock(() -> clock.getAsLong() + error))
+                        .hasMessageContaining("keys would expire at wrong times");
+            }
+        }
+    }
+
+    @Test
     void aRepairThatAClientKeepsUndoingFailsUntilTheClientHasStopped() throws IOException {
         table.call("SET", "key", "v");
         export(Mode.FOLLOW, Check.COMPARE, () -> {});

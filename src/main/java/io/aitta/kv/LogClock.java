@@ -66,6 +66,18 @@ public final class LogClock {
         return millis - wallMillis > Evaluator.MAX_AHEAD_MILLIS;
     }
 
+    /** Abandons a time that was wrong, although keys may have expired by it. No client may have seen them. */
+    void stepBack() {
+        advanceToMillis(primaryMillis);
+    }
+
+    /** Continues from the time of another log, unless that time is too far ahead to be right. */
+    void continueFrom(long otherMillis) {
+        if (otherMillis - (primaryMillis + doubtMillis) <= Evaluator.MAX_AHEAD_MILLIS) {
+            raiseTo(otherMillis, 0);
+        }
+    }
+
     /** Like {@link #advanceToMillis}, for a time to which the clock may not step back yet. */
     void waitAt(long wallMillis) {
         primaryMillis = wallMillis;

@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.Rejected;
@@ -109,6 +110,12 @@ final class PartitionLoad {
         } else if (!entry.isEmpty()) {
             return Delayed.ENTRY_FULL;
         }
+        // The runs may have been logged under a wrong time, which would expire the loaded keys. After the first write,
+        // this
+        // operation is a late duplicate, and clients may have seen that time.
+        if (entry.revision() == RecoveryEpochs.firstRevisionOf(RecoveryEpochs.ofRevision(entry.revision()))) {
+            entry.keys().clock().stepBack();
+        }
         while (load.getCommandsRun() < open.getCommandsCount()) {
             var execution = entry.execute(
                     Operation.newBuilder()
@@ -128,7 +135,7 @@ final class PartitionLoad {
             load = load.toBuilder().setCommandsRun(load.getCommandsRun() + 1).build();
             entry.effects().setLoad(load);
         }
-        entry.keys().raiseTime(open.getTimeMillis());
+        entry.keys().clock().continueFrom(open.getTimeMillis());
         sessions.raiseFloor(open.getSessionFloorMillis());
         return entry.answerRegardless(progress());
     }

@@ -249,9 +249,8 @@ final class WriteView extends KeySpace {
         mayHoldCollections = true;
     }
 
-    /** Makes the log's time at least this, in Unix milliseconds. */
-    void raiseTime(long millis) {
-        clock.raiseTo(millis, 0);
+    LogClock clock() {
+        return clock;
     }
 
     boolean mayHoldCollections() {

@@ -132,7 +132,7 @@ record LoadService(
             throw TableNames.notKnownYet();
         }
         commands.check(LoadCommand.newBuilder().setTable(request.getTable()).build());
-        var response = DescribeLoadResponse.newBuilder().setNowMillis(partitions.nowMillis());
+        var response = DescribeLoadResponse.newBuilder().setNowMillis(partitions.latestMillis());
         now.table(request.getTable()).map(TableInfo::message).ifPresent(response::setTable);
         now.load(request.getTable()).map(LoadService::messageOf).ifPresent(response::setLoad);
         int ofTable = response.getTable().getOptions().getMaxValueBytes();

@@ -11,7 +11,8 @@
  *       evaluated, cached or shown to watchers. Replicas ingest them as files ({@code LoadedRows}).
  *   <li><b>The new generation is hidden.</b> It is in the topology ({@code LoadInfo}), but no route leads to it.
  *   <li><b>Versions and time never go back.</b> The new generation begins in a later recovery epoch, and is opened with the time of
- *       the seals. It rejects older write sessions, so a retry cannot repeat a write of the old generation.
+ *       the seals, unless that time is wrong. It rejects older write sessions, so a retry cannot repeat a write of the old generation.
+ *   <li><b>A load judges no expiry.</b> It carries every key with its expiry time, and the partition expires it after the switch.
  *   <li><b>A seal is an entry in each log of the old generation</b> ({@code PartitionLoad}), so it also stops the clients of a node
  *       with an old topology. A merge seals against writes before it copies. Every load ends strong reads before its switch.
  *   <li><b>For a client, the switch is only a pause.</b> Whatever a seal rejects has had no effect, so the ports repeat it in the new

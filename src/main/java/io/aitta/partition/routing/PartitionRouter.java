@@ -137,6 +137,11 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
+    public long latestMillis() {
+        return clock.millis() + clock.doubtMillis();
+    }
+
+    @Override
     public long nowMicros() {
         return clock.micros();
     }

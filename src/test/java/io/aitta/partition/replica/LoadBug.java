@@ -9,6 +9,7 @@ import io.aitta.partition.replica.requests.Placements;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.v1.LoadMode;
+import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.HashMap;
 import java.util.function.LongSupplier;
@@ -22,6 +23,11 @@ enum LoadBug {
     VERSIONS_START_AGAIN("version", LoadMode.LOAD_MODE_OVERWRITE),
     TIME_STARTS_AGAIN("time went back", LoadMode.LOAD_MODE_OVERWRITE),
     SESSION_FLOOR_IS_TIME_OF_SEAL("applied twice", LoadMode.LOAD_MODE_MERGE),
+
+    // Neither a wrong clock nor a drop changes a result.
+    /** The command leaves out the keys that have expired by the wall clock of a node. */
+    LOAD_JUDGES_EXPIRY("lacks", LoadMode.LOAD_MODE_OVERWRITE),
+    CREATED_TABLE_FORGETS_VERSIONS("version", LoadMode.LOAD_MODE_OVERWRITE),
 
     // Nothing is destroyed before its replacement is verified.
     DIGESTS_ARE_IGNORED("lacks", LoadMode.LOAD_MODE_OVERWRITE),
@@ -68,6 +74,12 @@ enum LoadBug {
         var real = node.placements();
         if (this == HALF_LOADED_REPLICA_SERVES) {
             return replace(Placements.class, real, "beginsWithLoad", any -> false);
+        }
+        if (this == CREATED_TABLE_FORGETS_VERSIONS) {
+            return replace(Placements.class, real, "initialTermOf", arguments -> {
+                var partition = (PartitionId) arguments[0];
+                return real.beginsWithLoad(partition) ? real.initialTermOf(partition) : Term.ZERO;
+            });
         }
         var firstSeenNanos = new HashMap<Long, Long>();
         return replace(Placements.class, real, "isSealWithdrawn", arguments -> {

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.ShellOrchestrator.TABLE;
+import static io.aitta.sim.World.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -9,9 +10,11 @@ import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.partition.replica.ShellLoadCrashes.Crash;
 import io.aitta.partition.replica.ShellLoads.Situation;
+import io.aitta.proto.v1.LoadMode;
 import io.aitta.sim.MemoryDirectory;
 import io.aitta.topology.rules.AdminRequests;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -60,6 +63,46 @@ class LoadSimulationTest {
         Seeds.each(seed -> run(seed, LoadBug.NONE));
     }
 
+    @Test
+    @Simulator(minSeeds = 2, weight = 2)
+    void aWrongClockLosesNoKeyAndADropRepeatsNoVersion() {
+        Seeds.each(seed -> run(seed, world -> {
+            world.hasMoves = seed % 4 == 2;
+            new ShellLoads(world, LoadBug.NONE, reached).runWithWrongClockAndDrops();
+        }));
+    }
+
+    /** All clocks are two hours ahead until just before the switch. Both generations have that time in their logs. */
+    @Test
+    void aTimeThatWasWrongDuringALoadExpiresNoLoadedKey() {
+        run(1, world -> {
+            var loads = new ShellLoads(world, LoadBug.NONE, reached);
+            world.stopFaults();
+            world.orchestrator.startReconciler();
+            loads.letKeysExpire();
+            world.clocks.faults = ShellClocks.Faults.ALL_STEP;
+            follow(world, Duration.ofHours(2));
+            loads.start(loads.request(LoadMode.LOAD_MODE_OVERWRITE, ShellLoadModel.EMPTY), false);
+            loads.awaitTools();
+
+            var restore = loads.start(loads.request(LoadMode.LOAD_MODE_OVERWRITE, "backup"), false);
+            restore.beforeSwitch = () -> restore.setSuspended(true);
+            world.await("the rows are verified", 5_000 * MILLI, restore::isVerified);
+            follow(world, Duration.ZERO);
+            restore.setSuspended(false);
+            loads.awaitTools();
+
+            assertThat(restore.hasSwitched()).isTrue();
+            loads.startClients();
+            loads.checkAtRest();
+        });
+    }
+
+    private static void follow(ShellWorld world, Duration error) {
+        world.clocks.stepAll(error.toMillis());
+        world.until(world.time.nanos() + 4_000 * MILLI);
+    }
+
     /** With this seed, a binlog fails four times in a row, and is opened again 7 s after the last fault. */
     @Test
     void aReplicaCatchesUpAfterALongBackoffOfItsBinlog() {
@@ -70,7 +113,7 @@ class LoadSimulationTest {
     @Test
     void reachesEverySituation() {
         var seeds = LongStream.concat(
-                        LongStream.of(113, 100, 101, 104, 27, 112, 118, 151), LongStream.range(100, 100 + MAX_TO_FIND))
+                        LongStream.of(113, 101, 104, 27, 105, 111, 116), LongStream.range(100, 100 + MAX_TO_FIND))
                 .iterator();
         var missing = EnumSet.allOf(Situation.class);
         while (!missing.isEmpty() && seeds.hasNext()) {
@@ -108,12 +151,14 @@ class LoadSimulationTest {
     private static long seedThatFinds(LoadBug planted) {
         return switch (planted) {
             case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, WRITE_PASSES_SEAL_OF_MERGE -> 2;
-            case STALE_NODE_IGNORES_SEAL -> 3;
-            case TIME_STARTS_AGAIN, HALF_LOADED_REPLICA_SERVES, WRITE_PASSES_SEAL_OF_SWITCH -> 4;
+            case CREATED_TABLE_FORGETS_VERSIONS -> 3;
+            case HALF_LOADED_REPLICA_SERVES, WRITE_PASSES_SEAL_OF_SWITCH -> 4;
+            case TIME_STARTS_AGAIN, STALE_NODE_IGNORES_SEAL -> 5;
             case SESSION_FLOOR_IS_TIME_OF_SEAL -> 6;
-            case EMPTINESS_IS_CHECKED_UNSEALED, MERGE_COPIES_UNSEALED -> 7;
-            case SEAL_MISSES_A_PARTITION -> 9;
-            case ABORTED_SWITCH_IS_COMMITTED -> 16;
+            case MERGE_COPIES_UNSEALED -> 7;
+            case SEAL_MISSES_A_PARTITION -> 11;
+            case EMPTINESS_IS_CHECKED_UNSEALED -> 14;
+            case ABORTED_SWITCH_IS_COMMITTED -> 39;
             default -> 1;
         };
     }
@@ -124,6 +169,8 @@ class LoadSimulationTest {
                 case SWITCH_HAS_NO_OWNER, MERGE_HAS_NO_OWNER ->
                     new ShellLoadCrashes(world, planted, Crash.COMMAND_AND_ITS_NODE).run();
                 case HEARTBEATS_ARE_LOST -> new ShellLoadCrashes(world, planted, Crash.ALL_NODES).run();
+                case LOAD_JUDGES_EXPIRY, CREATED_TABLE_FORGETS_VERSIONS ->
+                    new ShellLoads(world, planted, reached).runWithWrongClockAndDrops();
                 default -> runWithRandomFaults(world, planted, planted == LoadBug.NONE ? seed % 4 : 0);
             }
         });

@@ -148,7 +148,7 @@ final class ShellLoadClient {
                         }
                         model.sawStrongly(before, partition.tableEpoch(), Map.of(key, value));
                         if (!value.isEmpty()) {
-                            model.sawVersion(before, key, stored);
+                            model.sawVersion(before, partition.tableEpoch(), key, stored);
                         }
                     }
                 });

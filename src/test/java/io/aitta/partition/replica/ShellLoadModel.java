@@ -14,6 +14,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
@@ -46,6 +47,10 @@ final class ShellLoadModel {
     private final ShellWorld world;
     private final TreeMap<Long, Content> generations = new TreeMap<>();
     private final Set<Long> replacedAsEmpty = new HashSet<>();
+
+    /** A drop seals nothing, so the nodes that have not heard of it still serve these generations. */
+    private final TreeSet<Long> dropped = new TreeSet<>();
+
     private final Map<Long, Long> sealsByGeneration = new HashMap<>();
     private final Set<Long> committedSeals = new HashSet<>();
     private final Map<String, Long> versions = new HashMap<>();
@@ -127,6 +132,13 @@ final class ShellLoadModel {
         generations.put(load.generation(), new Content(Map.copyOf(values), values));
     }
 
+    /** The table was dropped, and created again as this generation. Its versions continue, but its time need not. */
+    void recreated(long generation) {
+        dropped.add(generations.lastKey());
+        generations.put(generation, new Content(Map.of(), new HashMap<>()));
+        latestMicros.clear();
+    }
+
     /** A read at any level has returned this value, which is empty for a missing key. */
     void saw(long generation, String key, String value) {
         var content = generations.get(generation);
@@ -151,7 +163,10 @@ final class ShellLoadModel {
 
     /** A strong read or a write has seen these values at one instant. */
     void sawStrongly(Before before, long generation, Map<String, String> values) {
-        check(generation >= before.generation(), "generation %d has served a call after its switch", generation);
+        check(
+                generation >= before.generation() || dropped.contains(generation),
+                "generation %d has served a call after its switch",
+                generation);
         values.forEach((key, value) -> {
             saw(generation, key, value);
             String known = generation == before.generation() ? before.values().getOrDefault(key, "") : "";
@@ -180,10 +195,14 @@ final class ShellLoadModel {
     }
 
     /** A strong read has returned this value. */
-    void sawVersion(Before before, String key, StoredValue stored) {
+    void sawVersion(Before before, long generation, String key, StoredValue stored) {
         long version = stored.getVersion();
         String value = stored.getValue().toStringUtf8();
-        check(version >= before.versions().getOrDefault(key, 0L), "the version of %s went back to %d", key, version);
+        check(
+                generation < before.generation() || version >= before.versions().getOrDefault(key, 0L),
+                "the version of %s went back to %d",
+                key,
+                version);
         check(
                 valuesByVersion.computeIfAbsent(key + version, first -> value).equals(value),
                 "two values of %s have the version %d",
@@ -194,6 +213,9 @@ final class ShellLoadModel {
 
     /** A write has read this time. The partitions of one generation have clocks of their own. */
     void sawTime(long generation, long micros) {
+        if (dropped.ceiling(generation) != null) {
+            return;
+        }
         latestMicros
                 .headMap(generation)
                 .forEach((earlier, latest) -> check(

@@ -9,6 +9,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowRun;
@@ -54,6 +55,11 @@ final class ShellLoadTool {
     /** The longest time between two requests. Slow loads meet checkpoints and snapshots. */
     private long pauseNanos;
 
+    /** The time by which the command leaves out expired keys; 0 unless that bug is planted. */
+    private long judgedAtMillis;
+
+    Runnable beforeSwitch = () -> {};
+
     private LoadInfo load;
     private boolean isVerified;
     private boolean hasEnded;
@@ -67,6 +73,10 @@ final class ShellLoadTool {
 
     boolean hasEnded() {
         return hasEnded;
+    }
+
+    boolean isVerified() {
+        return isVerified;
     }
 
     void kill() {
@@ -91,6 +101,10 @@ final class ShellLoadTool {
         loads.watch(call(node -> node.begin(request))
                 .thenCompose(begun -> {
                     load = begun;
+                    if (loads.planted == LoadBug.LOAD_JUDGES_EXPIRY) {
+                        judgedAtMillis =
+                                world.nowMillis() + world.clocks.errorMillisOf(world.pick(List.copyOf(world.nodes())));
+                    }
                     return load.isMerge() ? copy() : forAll(load.partitions(), this::fill);
                 })
                 .thenCompose(filled -> forAll(load.partitions(), this::verify))
@@ -165,23 +179,28 @@ final class ShellLoadTool {
             var stored = StoredValue.newBuilder()
                     .setValue(ByteString.copyFromUtf8(value))
                     .setVersion(version);
-            rows.put(
-                    RowLayout.value(ByteString.copyFromUtf8(key)),
-                    stored.build().toByteArray());
+            if (!Expiry.hasPassed(loads.expiresAtMillis, judgedAtMillis)) {
+                put(rows, key, stored.setExpiresAtMillis(loads.expiresAtMillis));
+            }
             if (key.endsWith("0}")) {
-                var expiry = new RowLayout.ExpiryEntry(
-                        load.message().getStartedMillis(), ByteString.copyFromUtf8(key + "-expiring"));
-                rows.put(
-                        RowLayout.value(expiry.key()),
-                        stored.setExpiresAtMillis(expiry.expiresAtMillis())
-                                .build()
-                                .toByteArray());
-                rows.put(expiry.rowKey(), new byte[0]);
+                put(
+                        rows,
+                        key + "-expiring",
+                        stored.setExpiresAtMillis(load.message().getStartedMillis()));
             }
         });
         return rows.entrySet().stream()
                 .filter(row -> slots.contains(RowLayout.bucketOf(row.getKey()) * KeyHash.SLOTS_PER_BUCKET))
                 .toList();
+    }
+
+    private static void put(Map<byte[], byte[]> rows, String key, StoredValue.Builder stored) {
+        rows.put(RowLayout.value(ByteString.copyFromUtf8(key)), stored.build().toByteArray());
+        if (stored.getExpiresAtMillis() != 0) {
+            rows.put(
+                    new RowLayout.ExpiryEntry(stored.getExpiresAtMillis(), ByteString.copyFromUtf8(key)).rowKey(),
+                    new byte[0]);
+        }
     }
 
     private static RowTotals totalsOf(List<Map.Entry<byte[], byte[]>> rows) {
@@ -239,6 +258,7 @@ final class ShellLoadTool {
 
     private CompletionStage<Void> finish() {
         isVerified = true;
+        beforeSwitch.run();
         var request = FinishLoadRequest.newBuilder()
                 .setTable(TABLE)
                 .setGeneration(load.generation())

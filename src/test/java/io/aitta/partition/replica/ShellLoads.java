@@ -18,6 +18,7 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DigestRowsRequest;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.raft.Input;
@@ -26,6 +27,7 @@ import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.topology.LoadInfo;
 import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Decision;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -83,6 +85,9 @@ final class ShellLoads {
     final LoadBug planted;
     final ShellLoadModel model;
 
+    /** When the loaded keys expire, in Unix milliseconds: long after the end of the world, but not by a wrong clock. 0: never. */
+    long expiresAtMillis;
+
     /** Explains a load that does not end. */
     String lastRejection = "";
 
@@ -114,6 +119,19 @@ final class ShellLoads {
         world.placements = node -> planted.placementsOf(node, world.time::nanos);
         world.aroundStore = this::observe;
         world.nodes().forEach(node -> node.clockAheadMillis = world.random.nextInt(MAX_CLOCK_ERROR_MILLIS));
+    }
+
+    /** Like {@link #run}, with keys that expire, one wrong clock, and a third operator who drops the table and creates it again. */
+    void runWithWrongClockAndDrops() {
+        letKeysExpire();
+        world.clocks.faults = ShellClocks.Faults.ONE_WRONG;
+        world.clocks.begin();
+        world.repeat(() -> world.random.nextLong(1_500 * MILLI), () -> !world.isQuiet(), this::recreate);
+        run();
+    }
+
+    void letKeysExpire() {
+        expiresAtMillis = world.nowMillis() + Duration.ofHours(1).toMillis();
     }
 
     /** @throws AssertionError telling what went wrong */
@@ -240,6 +258,19 @@ final class ShellLoads {
                                         happens(15)));
             }
         });
+    }
+
+    /** Any load but a merge would survive the drop, and reserve the table's name. */
+    private void recreate() {
+        if (load().filter(load -> !load.isMerge()).isEmpty()
+                && !world.orchestrator.up().isEmpty()) {
+            world.orchestrator.request(AdminRequests.dropTable(TABLE));
+            world.orchestrator.request(CreateTableRequest.newBuilder()
+                    .setName(TABLE)
+                    .setPartitions(1 + world.random.nextInt(2))
+                    .build());
+            model.recreated(world.orchestrator.topology().epoch().value());
+        }
     }
 
     ShellLoadTool start(BeginLoadRequest request, boolean cancels) {

@@ -291,8 +291,8 @@ class BackupCreatorTest extends BackupFixture {
         restore(Optional.of("copy"), false);
         assertThat(content("copy")).isEqualTo(before);
         assertThat(target.table("copy").orElseThrow().getReplicas())
-                .as("as many as there are nodes")
-                .isEqualTo(1);
+                .as("as many as in the backup, although there is one node")
+                .isEqualTo(3);
 
         restore(Optional.empty(), true);
         assertThat(content("t")).isEqualTo(before);

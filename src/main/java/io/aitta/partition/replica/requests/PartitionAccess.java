@@ -338,6 +338,11 @@ public interface PartitionAccess {
     /** The current time for key expiry, in Unix milliseconds. It may differ from this node's own wall clock. */
     long nowMillis();
 
+    /** The latest time that it may be, from which a time to live counts. It is {@link #nowMillis} unless the clocks disagree. */
+    default long latestMillis() {
+        return nowMillis();
+    }
+
     /** {@link #nowMillis} in microseconds. */
     default long nowMicros() {
         return nowMillis() * 1_000;

@@ -49,7 +49,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading =
                 """
-        JSON: {"number","started_millis","log_until_millis","rows","bytes","replaced_earlier","scripts","users","users_left_out","settings_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","started_millis","log_until_millis","rows","bytes","expired":0,"replaced_earlier","scripts","users","users_left_out","settings_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -219,7 +219,7 @@ final class RestoreCommand extends AdminCliCommand {
                                 : "")
                         + ", in "
                         + Durations.format(took),
-                () -> Json.of(result).put("millis", took.toMillis()));
+                () -> Json.of(result).put("expired", 0).put("millis", took.toMillis()));
         return result.usersLeftOut() + result.settingsLeftOut() > 0 || hasLoadedNothing
                 ? ExitStatus.INCOMPLETE
                 : ExitStatus.DONE;

@@ -3,7 +3,6 @@ package io.aitta.tools.transfer.load;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import com.google.common.math.LongMath;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ErrorReason;
@@ -84,10 +83,8 @@ public final class ImportSink<O> implements Pump.Sink<O> {
             return completedFuture(false);
         }
         long millis = row.remainingMillis().orElse(0);
-        var problem = staged.keys.add(
-                row,
-                row.expiresAtMillis()
-                        .orElse(millis == 0 ? 0 : LongMath.saturatedAdd(staged.table.nowMillis(), millis)));
+        var problem =
+                staged.keys.add(row, row.expiresAtMillis().orElse(millis == 0 ? 0 : staged.table.expiryAfter(millis)));
         uncommitted += (problem.isEmpty() ? 1 : 0) - (origin.equals(counted) ? 1 : 0);
         counted = problem.isEmpty() ? origin : null;
         rejected = problem.isEmpty() ? null : row.key();

@@ -1,5 +1,6 @@
 package io.aitta.tools.transfer.load;
 
+import com.google.common.math.LongMath;
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
@@ -58,10 +59,13 @@ final class ImportedTable {
             .setRequestBytes(SizeLimits.MAX_REQUEST)
             .build();
 
-    /** @param obstacle why the table cannot be loaded, even if it is empty */
-    private record Access(KeyLimits limits, Optional<String> obstacle) {
+    /**
+     * @param latestMillis the latest time that it may have been in the cluster; 0 if the command may not ask
+     * @param obstacle why the table cannot be loaded, even if it is empty
+     */
+    private record Access(KeyLimits limits, long latestMillis, Optional<String> obstacle) {
         static Access denied(String obstacle) {
-            return new Access(HIGHEST_LIMITS, Optional.of(obstacle));
+            return new Access(HIGHEST_LIMITS, 0, Optional.of(obstacle));
         }
     }
 
@@ -97,7 +101,7 @@ final class ImportedTable {
         });
         try {
             var described = loads.describe(name);
-            return new Access(described.getLimits(), Optional.empty());
+            return new Access(described.getLimits(), described.getNowMillis(), Optional.empty());
         } catch (AittaException failure) {
             if (failure.reason() != ErrorReason.PERMISSION_DENIED) {
                 throw failure;
@@ -142,6 +146,11 @@ final class ImportedTable {
     /** The cluster's time, in Unix milliseconds. */
     long nowMillis() {
         return clusterMillis + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - clusterNanos);
+    }
+
+    /** When a key expires that is loaded now with this time to live. If the cluster doubts its time, that is late rather than early. */
+    long expiryAfter(long timeToLiveMillis) {
+        return LongMath.saturatedAdd(nowMillis() + Math.max(0, access.latestMillis - clusterMillis), timeToLiveMillis);
     }
 
     /** Whether the table is empty and may be loaded. Warns if it is only empty. */

@@ -7,6 +7,7 @@ import io.aitta.orchestrator.PortProbe;
 import io.aitta.orchestrator.RememberedAddresses;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.host.CriticalActors;
+import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.platform.config.BindFailures;
 import io.aitta.platform.config.HealthSettings;
@@ -15,6 +16,7 @@ import io.aitta.platform.health.ClusterEventListener;
 import io.aitta.platform.health.FsyncProbe;
 import io.aitta.platform.health.HealthMonitor;
 import io.aitta.platform.internals.ArteryConnections;
+import io.aitta.platform.internals.LenientFailureDetector;
 import io.aitta.platform.security.Security;
 import io.aitta.topology.Regions;
 import io.aitta.topology.membership.IncomingCalls;
@@ -35,6 +37,7 @@ record ClusterLink(
         ActorSystem<Void> system,
         PeerConnections peers,
         HealthMonitor monitor,
+        ReplicaEntities entities,
         ClusterFile file,
         TopologyView view,
         TopologyPlacements placements,
@@ -86,7 +89,9 @@ record ClusterLink(
                 directory.identity().incarnation(),
                 file.knownCluster(),
                 Rebuild.lastIn(directory.path()).map(Rebuild::terms).orElse(Map.of()));
-        var link = new ClusterLink(system, peers, monitor, file, view, placements, addresses, probe, incomingCalls);
+        var entities = new ReplicaEntities(system, base.self(), monitor);
+        var link = new ClusterLink(
+                system, peers, monitor, entities, file, view, placements, addresses, probe, incomingCalls);
         link.listenForCalls();
         return link;
     }
@@ -139,6 +144,7 @@ record ClusterLink(
                         base.live().follow(now -> HealthSettings.read(now).slowFsync())),
                 ArteryConnections.start(system)::reopen,
                 base.resources().clock()::nanos);
+        LenientFailureDetector.setGracePeriods(system, started::gracePeriodOf);
         CriticalActors.start(system, ClusterEventListener.create(started), "aitta-cluster-watch", Props.empty());
         return started;
     }

@@ -15,6 +15,7 @@ import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.replica.host.PrimaryTransfer;
 import io.aitta.platform.health.Fault;
 import io.aitta.platform.health.HealthMonitor;
+import io.aitta.platform.internals.QuarantineListener;
 import io.aitta.redis.search.service.IndexSplitVeto;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.topology.Regions;
@@ -79,6 +80,10 @@ final class ControlPlane {
         // The following listeners may stop the node immediately, so register them after the shutdown tasks.
         view.whenUnsupported().thenAccept(problem -> lifecycle.leave(new End.Rejected(problem)));
         startCorruptionRecovery();
+        NodeSystem.spawn(
+                system,
+                QuarantineListener.create(link.entities()::hasShard, lifecycle::restartUnlessStopping),
+                "quarantine-listener");
         base.opened(view.subscribe(topology -> rejoin.dropOrphanedBinlogsIfRegistered()));
         return orchestrator;
     }
@@ -189,6 +194,8 @@ final class ControlPlane {
                         primaryTransfer()::toHealthyNodes,
                         () -> replicas.isIndispensable(self, monitor),
                         this::shouldOrchestratorLeave,
+                        () -> link.hasJoined() && !link.entities().hasShard(),
+                        link.entities()::requestShard,
                         link::markSelfDown,
                         this::restart));
         system.scheduler()

@@ -167,7 +167,11 @@ public record DataPlane(
         var replicas = resources.replicas();
         var disk = environment.disk();
         var store = disk.store();
-        resources.stalls().start(environment.self(), system, disk::journalBusyNanos, options.stallLimit());
+        resources
+                .stalls()
+                .start(environment.self(), system, disk::journalBusyNanos, options.stallLimit(), () -> environment
+                        .health()
+                        .isStarved(environment.self()));
         Checkpointer.start(
                 system,
                 store,

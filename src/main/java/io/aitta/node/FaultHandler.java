@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.platform.health.Fault;
+import io.aitta.topology.membership.Starvation;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -11,7 +12,7 @@ import java.util.function.Consumer;
 
 /**
  * Reacts to this node's {@link Fault}. The node transfers its own primaries, because the orchestrator may be unable to.
- * It restarts only in two cases, both because Pekko has no other way: to rejoin the cluster after it was removed, and
+ * It restarts only where Pekko has no other way: to rejoin the cluster after it was removed, to get its shard, and
  * to move the orchestrator, which always runs on the oldest member: away from a fault, or into the cluster's voter
  * zones. Not thread-safe.
  */
@@ -34,6 +35,12 @@ final class FaultHandler {
     private static final Duration STRANDED_AFTER = Duration.ofSeconds(30);
 
     /**
+     * How long a member waits for its shard before it restarts, while the shard coordinator has no reason to be slow. When
+     * the member leaves, the coordinator forgets all regions at its address, also those of earlier processes.
+     */
+    private static final Duration SHARD_TIMEOUT = Duration.ofSeconds(60);
+
+    /**
      * How long the orchestrator's node must be unhealthy, or outside the voter zones, before it resigns: it restarts,
      * so that the orchestrator moves to another node.
      */
@@ -49,6 +56,7 @@ final class FaultHandler {
      * @param transferPrimaries asks the node's primaries to transfer their role to healthy voters
      * @param isIndispensable whether a partition would lose its majority without this node
      * @param isOutsideVoterZones whether the orchestrator, if it ran on this node, should now move to another region
+     * @param lacksShard whether this node has joined the cluster, but cannot start replicas yet
      * @param rejoin restarts a node that is not a member any more
      * @param restart leaves the cluster and restarts; gets the reason
      */
@@ -56,6 +64,8 @@ final class FaultHandler {
             Runnable transferPrimaries,
             BooleanSupplier isIndispensable,
             BooleanSupplier isOutsideVoterZones,
+            BooleanSupplier lacksShard,
+            Runnable requestShard,
             Runnable rejoin,
             Consumer<String> restart) {}
 
@@ -68,6 +78,8 @@ final class FaultHandler {
     private Duration lasted = Duration.ZERO;
 
     private Duration stranded = Duration.ZERO;
+
+    private Duration withoutShard = Duration.ZERO;
 
     /** How long this node has run the orchestrator outside the voter zones while it could have resigned. */
     private Duration misplaced = Duration.ZERO;
@@ -85,11 +97,13 @@ final class FaultHandler {
         var fault = health.faultOf(self);
         lasted = kind.equals(fault.map(Fault::kind)) ? lasted.plus(TICK) : Duration.ZERO;
         kind = fault.map(Fault::kind);
-        stranded = isStranded() ? stranded.plus(TICK) : Duration.ZERO;
+        var counted = health.isAnyStarved() ? TICK.dividedBy(Starvation.SLOWDOWN) : TICK;
+        stranded = isStranded() ? stranded.plus(counted) : Duration.ZERO;
         if (stranded.compareTo(STRANDED_AFTER) >= 0 && !isRestarting) {
             isRestarting = true;
             actions.rejoin().run();
         }
+        awaitShard();
         misplaced = health.oldest().equals(Optional.of(self))
                         && actions.isOutsideVoterZones().getAsBoolean()
                         && canResign()
@@ -114,6 +128,23 @@ final class FaultHandler {
                     .accept("the orchestrator must move to a healthy node: "
                             + fault.get().message());
         }
+    }
+
+    /** A node without its shard runs no replica, so a restart is harmless. */
+    private void awaitShard() {
+        if (isRestarting || !actions.lacksShard().getAsBoolean()) {
+            return;
+        }
+        actions.requestShard().run();
+        withoutShard = areAllReachable() && !health.isAnyStarved() ? withoutShard.plus(TICK) : Duration.ZERO;
+        if (withoutShard.compareTo(SHARD_TIMEOUT) >= 0) {
+            isRestarting = true;
+            actions.restart().accept("it has been unable to start replicas for " + SHARD_TIMEOUT.toSeconds() + " s");
+        }
+    }
+
+    private boolean areAllReachable() {
+        return health.members().stream().allMatch(member -> member.state() == NodeState.UP);
     }
 
     /**
@@ -145,7 +176,7 @@ final class FaultHandler {
 
     private boolean canResign() {
         // Pekko lets a member leave only while all are reachable.
-        return health.members().stream().allMatch(member -> member.state() == NodeState.UP)
+        return areAllReachable()
                 && health.members().stream().anyMatch(this::canTakeOver)
                 && !actions.isIndispensable().getAsBoolean();
     }

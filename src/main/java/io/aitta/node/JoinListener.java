@@ -8,6 +8,7 @@ import io.aitta.platform.security.BindAddressValidator;
 import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -64,6 +65,11 @@ record JoinListener(
     @Override
     public boolean hasData() {
         return nodeHasData.getAsBoolean();
+    }
+
+    @Override
+    public boolean isLinked(NodeId node, long process) {
+        return cluster.monitor().linkedProcess(node).equals(OptionalLong.of(process));
     }
 
     @Override

@@ -11,7 +11,6 @@ import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaWiring;
 import io.aitta.partition.replica.host.HostWiring;
-import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.DataDirectory;
@@ -140,7 +139,7 @@ final class Node implements AutoCloseable {
                 bound -> ThreadLocalRandom.current().nextLong(bound),
                 link.peers().network(identity, link.monitor(), replicaThreads),
                 link.monitor(),
-                new ReplicaEntities(system, base.self(), link.monitor()),
+                link.entities(),
                 disk);
     }
 

@@ -95,6 +95,7 @@ final class NodeHealth {
                 link.hasJoined() ? Optional.empty() : Optional.of(joinProblem),
                 link.view().current().epoch().value() > 0,
                 placements.isRegistered(self),
+                link.entities().hasShard(),
                 () -> placements.heldBy(self),
                 partition -> placements.isLearner(self, partition),
                 partition -> Optional.ofNullable(replicas.get(partition)).flatMap(LocalReplica::status),

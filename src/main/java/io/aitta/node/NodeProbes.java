@@ -23,6 +23,7 @@ final class NodeProbes {
      *
      * @param joinProblem why the node has not joined its cluster yet; empty if it has
      * @param isRegistered whether the topology knows this node by its data directory
+     * @param canStartReplicas whether the node has its shard of Cluster Sharding
      * @param held the partitions of which this node has a replica
      * @param replica returns the status of this node's replica of a partition; empty while its binlog is being
      *     replayed, or after the replica has failed
@@ -37,6 +38,7 @@ final class NodeProbes {
             Optional<String> joinProblem,
             boolean knowsTopology,
             boolean isRegistered,
+            boolean canStartReplicas,
             Supplier<Set<PartitionId>> held,
             Predicate<PartitionId> isLearner,
             Function<PartitionId, Optional<Status>> replica,
@@ -137,6 +139,9 @@ final class NodeProbes {
     }
 
     private Optional<String> replicaProblem(State now) {
+        if (!now.canStartReplicas()) {
+            return Optional.of("the node cannot start replicas yet: the oldest member has not assigned it its shard");
+        }
         var held = now.held().get();
         long nanos = System.nanoTime();
         countsFromNanos.keySet().retainAll(held);

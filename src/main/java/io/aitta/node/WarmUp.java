@@ -32,7 +32,8 @@ import org.slf4j.LoggerFactory;
  * <p>Compiled code belongs to the JVM, not to an object. So the requests go to a {@link ScratchCluster}, which shares only
  * the JVM and the disk with the node: no table, no metric and no connection of the node sees them.
  *
- * <p>One thread sends the requests, at most half of the time, and pauses while the node's own clients are delayed.
+ * <p>One thread sends the requests, at most half of the time, and pauses while the node's own clients are delayed, or
+ * the node is starved of CPU time.
  */
 final class WarmUp implements AutoCloseable {
     /** The subdirectory of the data directory that holds the scratch cluster's files. */
@@ -70,7 +71,8 @@ final class WarmUp implements AutoCloseable {
      *
      * @param isDue whether the warm-up may begin
      * @param isObsolete whether the warm-up must end, because the node is stopping or is warm already
-     * @param areClientsDelayed whether real requests have waited for the CPUs or the disk since the last call
+     * @param areClientsDelayed whether real requests have waited for the CPUs or the disk since the last call, or
+     *     the node is starved
      * @param needsTokens whether the node's own ports require tokens
      */
     record Host(
@@ -113,6 +115,7 @@ final class WarmUp implements AutoCloseable {
         var host = new Host(
                 () -> link.view().current().nodes().size() > 1
                         && health.isReady()
+                        && !link.monitor().isStarved(base.self())
                         && disk.monitor().bytesAboveReserve() >= MIN_FREE_BYTES,
                 () -> base.lifecycle().isStopping() || writes.sum() >= ENOUGH_REAL_WRITES,
                 clientDelays(base, link, disk),
@@ -134,7 +137,8 @@ final class WarmUp implements AutoCloseable {
             public boolean getAsBoolean() {
                 long before = lastWork;
                 lastWork = clients.work();
-                return clients.areDelayed() && lastWork != before;
+                return clients.areDelayed() && lastWork != before
+                        || link.monitor().isStarved(base.self());
             }
         };
     }

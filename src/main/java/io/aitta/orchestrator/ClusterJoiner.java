@@ -142,6 +142,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         /** Whether the node has replicas, or the cluster has registered its data directory. */
         boolean hasData();
 
+        /** Whether the heartbeats of a member's process arrive on the replication port. */
+        boolean isLinked(NodeId node, long process);
+
         /** No other node with data has responded. This node must restart, and force a new cluster. */
         void mayForce();
 
@@ -280,6 +283,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 hasSelf,
                 members.keySet(),
                 state.getUnreachable().stream()
+                        .filter(member -> !isLinked(member))
                         .map(member -> textOf(member.address()))
                         .collect(Collectors.toSet()),
                 members.values().stream()
@@ -290,6 +294,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                         .min(Member.ageOrdering())
                         .map(oldest -> textOf(oldest.address()))
                         .orElse(""));
+    }
+
+    private boolean isLinked(Member member) {
+        return ClusterMembers.isNode(member)
+                && listener.isLinked(
+                        ClusterMembers.nodeOf(member), member.uniqueAddress().longUid());
     }
 
     // ---- actions ------------------------------------------------------------------------------------------------

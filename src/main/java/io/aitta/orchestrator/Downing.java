@@ -10,6 +10,7 @@ import io.aitta.platform.health.HealthMonitor;
 import io.aitta.topology.LoadInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.DowningRule;
+import io.aitta.topology.membership.DowningRule.Suspicion;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -53,17 +54,8 @@ public final class Downing extends AbstractBehavior<Object> {
     private final BooleanSupplier isOrchestratorAwaited;
     private final long removeAfterMillis;
 
-    /**
-     * An unreachable member. Whether its replication connections work is part of the key, so that the member's timeout
-     * restarts when that changes.
-     */
-    private record Suspect(UniqueAddress member, boolean isLinked) {}
-
-    /**
-     * For how many ticks each suspect has been unreachable. Counting ticks keeps a pause of this node from counting
-     * against other nodes.
-     */
-    private final Map<Suspect, Long> ticksLost = new HashMap<>();
+    /** The unreachable members. */
+    private final Map<UniqueAddress, Suspicion> suspicions = new HashMap<>();
 
     /** @param isOrchestratorAwaited whether an admin command of this node waits for the orchestrator */
     public static Behavior<Object> create(
@@ -108,24 +100,37 @@ public final class Downing extends AbstractBehavior<Object> {
 
     private Behavior<Object> onTick() {
         var lost = members.lost();
-        var suspects = lost.stream()
-                .collect(Collectors.toMap(
-                        member -> member, member -> new Suspect(member.uniqueAddress(), isLinked(member))));
-        ticksLost.keySet().retainAll(suspects.values());
-        suspects.values().forEach(suspect -> ticksLost.merge(suspect, 1L, Long::sum));
+        suspicions.keySet().retainAll(lost.stream().map(Member::uniqueAddress).collect(Collectors.toSet()));
+        lost.forEach(this::suspect);
         if (lost.isEmpty() || !mayRemove(lost)) {
             return this;
         }
         boolean isBlocking = isAnythingBlockedBy(lost);
         for (var member : lost) {
-            long millis = requireNonNull(ticksLost.get(suspects.get(member))) * TICK.toMillis();
-            DowningRule.reasonToRemove(signOf(member), millis, isBlocking, removeAfterMillis)
+            var suspicion = requireNonNull(suspicions.get(member.uniqueAddress()));
+            DowningRule.reasonToRemove(suspicion, isBlocking && !isSlowToJoin(member), removeAfterMillis)
                     .ifPresent(reason -> {
                         getContext().getLog().warn("{} is marked as down, because {}", member.address(), reason);
                         cluster.manager().tell(new Down(member.address()));
                     });
         }
         return this;
+    }
+
+    private void suspect(Member member) {
+        var sign = signOf(member);
+        // If this node hears the member, the report that it is unreachable may come from any other node.
+        boolean isStarved = sign == DowningRule.Liveness.ALIVE
+                ? health.isAnyStarved()
+                : health.isLinkSlow(ClusterMembers.nodeOf(member));
+        var before = suspicions.getOrDefault(member.uniqueAddress(), Suspicion.of(sign));
+        suspicions.put(member.uniqueAddress(), before.after(TICK.toMillis(), sign, isStarved));
+    }
+
+    /** A starved process may take a minute to learn that it has been admitted, and sends no heartbeats until then. */
+    private boolean isSlowToJoin(Member member) {
+        return health.isAnyStarved()
+                && Set.of(MemberStatus.joining(), MemberStatus.weaklyUp()).contains(member.status());
     }
 
     private boolean mayRemove(List<Member> lost) {

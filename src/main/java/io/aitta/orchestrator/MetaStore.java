@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
 
 /**
@@ -42,7 +43,7 @@ import java.util.stream.LongStream;
  * still the one that the writer knows. So an outdated writer changes nothing. Thread-safe. Only the stage of
  * {@link #history} can fail.
  */
-record MetaStore(PartitionAccess access, long timeoutNanos) {
+record MetaStore(PartitionAccess access, LongSupplier timeoutNanos) {
     static final int EPOCHS_KEPT = 1_000;
 
     private static final int RECORD_VERSION = 2;
@@ -321,7 +322,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     }
 
     private long deadline() {
-        return System.nanoTime() + timeoutNanos;
+        return System.nanoTime() + timeoutNanos.getAsLong();
     }
 
     private static String describe(Throwable failure) {

@@ -11,6 +11,7 @@ import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.membership.Starvation;
 import io.aitta.topology.reconciler.Reconciler;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -103,13 +104,19 @@ public final class Orchestrator {
                 Props.empty());
         var reporter = CriticalActors.start(
                 system, PrimaryReporter.create(node.view(), orchestrator), "aitta-primary-reporter", Props.empty());
-        var meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
+        var meta = metaStore(node, settings);
         var poller = new TopologyPoller(
                 node.info().id(), node.health(), node.view(), meta, newer -> TopologyGossip.adopt(system, newer));
         system.scheduler()
                 .scheduleWithFixedDelay(
                         TopologyPoller.INTERVAL, TopologyPoller.INTERVAL, poller::poll, system.executionContext());
         return new OrchestratorClient(system, orchestrator, reporter, node.view(), meta);
+    }
+
+    private static MetaStore metaStore(Node node, OrchestratorSettings settings) {
+        long timeoutNanos = settings.writeTimeout().toNanos();
+        return new MetaStore(
+                node.access(), () -> timeoutNanos * (node.health().isAnyStarved() ? Starvation.SLOWDOWN : 1));
     }
 
     private static ReconcilerLoop.Decider newDecider(OrchestratorSettings settings) {
@@ -167,7 +174,7 @@ public final class Orchestrator {
             this.settings = settings;
             this.newDecider = newDecider;
             this.outlet = outlet;
-            meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
+            meta = metaStore(node, settings);
             splitSeals = new SplitSeals(node.splitVeto());
             view = node.view();
             self = node.info().id();

@@ -21,6 +21,8 @@ class FaultHandlerTest {
     private int transfers;
     private boolean isIndispensable;
     private boolean isOutsideVoterZones;
+    private boolean lacksShard;
+    private int shardRequests;
 
     @Test
     void anUnhealthyNodeTransfersItsPrimariesAndStays() {
@@ -92,6 +94,23 @@ class FaultHandlerTest {
         assertThat(restarts).containsExactly("rejoin");
     }
 
+    @Test
+    void aMemberWithoutItsShardRestartsUnlessTheCoordinatorHasAReasonToBeSlow() {
+        lacksShard = true;
+        var handler = handlerOf(YOUNGER);
+        health.starved.add(OLDEST);
+        run(handler, 600);
+        health.starved.clear();
+        health.with("n3", NodeState.UNREACHABLE);
+        run(handler, 600);
+        health.with("n3", NodeState.UP);
+        run(handler, 59);
+        assertThat(shardRequests).isGreaterThan(1);
+        assertThat(restarts).isEmpty();
+        run(handler, 2);
+        assertThat(restarts).containsExactly("it has been unable to start replicas for 60 s");
+    }
+
     private FaultHandler unhealthy(NodeId node, Kind kind) {
         health.faults.put(node, new Fault(kind, kind.name()));
         return handlerOf(node);
@@ -105,6 +124,8 @@ class FaultHandlerTest {
                         () -> transfers++,
                         () -> isIndispensable,
                         () -> isOutsideVoterZones,
+                        () -> lacksShard,
+                        () -> shardRequests++,
                         () -> restarts.add("rejoin"),
                         restarts::add));
     }

@@ -102,6 +102,13 @@ class NodeProbesTest {
     }
 
     @Test
+    void aNodeThatCannotStartReplicasIsNotReadyEvenIfItHoldsNone() {
+        source.held.clear();
+        source.hasShard = false;
+        assertThat(health.readinessProblem().orElseThrow()).startsWith("the node cannot start replicas");
+    }
+
+    @Test
     void aNewLearnerDoesNotMakeANodeUnready() {
         source.learners.add(TWO);
         source.held.put(TWO, Optional.empty());
@@ -177,6 +184,7 @@ class NodeProbesTest {
         boolean joined = true;
         boolean topology = true;
         boolean registered = true;
+        boolean hasShard = true;
         boolean reopening;
         Optional<Fault> fault = Optional.empty();
         Optional<String> journal = Optional.empty();
@@ -192,6 +200,7 @@ class NodeProbesTest {
                     joined ? Optional.empty() : Optional.of("it looks for others"),
                     topology,
                     registered,
+                    hasShard,
                     held::keySet,
                     learners::contains,
                     held::get,

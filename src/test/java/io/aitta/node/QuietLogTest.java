@@ -30,7 +30,8 @@ import org.slf4j.LoggerFactory;
 /** Tests which warnings pass the log configuration of {@code aitta serve} while nodes start and stop. */
 class QuietLogTest {
     /** These warnings are true on an overloaded test machine. */
-    private static final Pattern SLOW_MACHINE = Pattern.compile("still not ready after|Trying again until it works");
+    private static final Pattern SLOW_MACHINE =
+            Pattern.compile("still not ready after|Trying again until it works|is starved of CPU time");
 
     private final Logger root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
     private final LoggerContext production = new LoggerContext();

@@ -238,6 +238,11 @@ class ClusterJoinerTest {
             }
 
             @Override
+            public boolean isLinked(NodeId member, long process) {
+                return false;
+            }
+
+            @Override
             public void mayForce() {
                 restart.complete("may force");
             }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 class MetaHistoryTest {
     private final FakeMeta access = new FakeMeta();
-    private final MetaStore meta = new MetaStore(access, Duration.ofSeconds(5).toNanos());
+    private final MetaStore meta = new MetaStore(access, Duration.ofSeconds(5)::toNanos);
     private final List<EpochRecord> written = new ArrayList<>();
     private Topology topology = new Topology(Epoch.ZERO, "c", List.of(), Map.of());
 

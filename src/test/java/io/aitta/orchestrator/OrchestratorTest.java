@@ -1066,7 +1066,7 @@ class OrchestratorTest {
     }
 
     private MetaStore store() {
-        return new MetaStore(meta, TimeUnit.SECONDS.toNanos(3));
+        return new MetaStore(meta, () -> TimeUnit.SECONDS.toNanos(3));
     }
 
     private Topology stored() {

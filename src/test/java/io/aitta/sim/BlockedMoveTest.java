@@ -14,6 +14,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A move is about to remove one of three voters when another voter dies, and nobody declares the dead node lost. The
@@ -65,6 +66,39 @@ class BlockedMoveTest {
         assertThat(partition().voters()).hasSameElementsAs(voters);
         world.end();
         assertThat(votersOfGroup()).hasSize(replicas).doesNotContain(dead);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aVoterThatReturnsWhileTwoOfFourAreUnreachableKeepsItsCopy(boolean isCancelled) {
+        world.end();
+        NodeId primary = partition().primary().orElseThrow().node();
+        NodeId from = partition().voters().stream()
+                .filter(voter -> !voter.equals(primary))
+                .findFirst()
+                .orElseThrow();
+        var free = nodes.stream().filter(node -> !partition().isHeldBy(node)).toList();
+        NodeId to = free.get(0);
+        world.moveOrchestratorTo(world.node(free.get(1)));
+        admin(AdminRequests.moveReplica("t", 0, Optional.of(from), Optional.of(to), false, OptionalLong.empty()));
+        long id = world.topology().moves().begun();
+        world.runUntil("the group has four voters", () -> votersOfGroup().size() == 4);
+
+        // The voter that the move is about to remove returns, and the other one does not.
+        SimNode returning = world.node(isCancelled ? to : from);
+        SimNode dead = world.node(isCancelled ? from : to);
+        returning.crash();
+        dead.die();
+        world.nodes().forEach(node -> List.of(from, to).forEach(away -> node.observe(away, false)));
+        if (isCancelled) {
+            admin(AdminRequests.cancelMove(id));
+        }
+        world.time.after(2_000 * Plan.MS, returning::restart);
+        world.runUntil("the move ends", () -> world.topology().moves().ended(id).isPresent());
+
+        assertThat(votersOfGroup()).contains(returning.id);
+        world.end();
+        assertThat(votersOfGroup()).hasSize(3).doesNotContain(dead.id);
     }
 
     private void admin(Message request) {

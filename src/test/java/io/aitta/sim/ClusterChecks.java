@@ -4,14 +4,18 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.raft.GroupStatus;
 import io.aitta.raft.Membership;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /** Checks every step of every move, and fails at once if a step is not safe. */
 final class ClusterChecks {
@@ -20,8 +24,38 @@ final class ClusterChecks {
 
     private final ClusterSimulation world;
 
+    /** The removals that have passed {@link #ordered} although another voter was away. */
+    private final Set<ReplicaCommand.Remove> givenUp = new HashSet<>();
+
     ClusterChecks(ClusterSimulation world) {
         this.world = world;
+    }
+
+    /**
+     * Checks that an orchestrator gives up no copy that waiting would keep. If it knows that a remaining voter is unreachable,
+     * the removed voter must have no usable data, or have been away for long, or be unwanted by an administrator.
+     */
+    void ordered(ReplicaCommand.Remove remove, PartitionReport report, Topology known, SimNode orchestrator) {
+        NodeId leaving = remove.member();
+        Move move = known.moves().byPartition().get(remove.partition());
+        if (move == null
+                || !report.membership().isVoter(leaving)
+                || report.membership().without(leaving).voters().stream().allMatch(report::isReachable)) {
+            return;
+        }
+        GroupStatus.Peer peer = report.peers().get(leaving);
+        boolean isSource = move.from().filter(leaving::equals).isPresent();
+        boolean isLost = known.node(leaving).orElseThrow().lost()
+                || isSource && move.cause() == MoveCause.MOVE_CAUSE_REPAIR
+                || orchestrator.suspectedFor(leaving) >= world.settings.targetTimeoutNanos();
+        unless(
+                (peer.reachable() ? peer.needsSnapshot() : isLost)
+                        || move.to().isEmpty() && move.cause() == MoveCause.MOVE_CAUSE_MANUAL,
+                "the copy on %s is given up while another voter is away: %s, %s",
+                leaving,
+                move,
+                report);
+        givenUp.add(remove);
     }
 
     /** Checks a change of membership that was just put into the log. */
@@ -84,8 +118,8 @@ final class ClusterChecks {
                 world.node(leaving).isRunning() && !primary.node.suspected().contains(leaving);
         long live =
                 after.voters().stream().filter(voter -> seemsLive(voter, id)).count();
-        // An unreachable voter is removed early to restore the majority, and may return before the command arrives.
-        boolean hasBlockedMajority = primary.node.hasJustSuspected(leaving, GRACE_NANOS) && live < before.majority();
+        // A lost voter is removed early to restore the majority, and may return before the command arrives.
+        boolean hasBlockedMajority = givenUp.contains(remove) && live < before.majority();
         if (isFrom
                 && isThere
                 && !hasBlockedMajority

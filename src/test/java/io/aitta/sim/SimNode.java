@@ -40,7 +40,7 @@ final class SimNode {
     private final Map<PartitionId, SimMember> members = new HashMap<>();
     private final ArrayDeque<Runnable> frozen = new ArrayDeque<>();
     private final Set<NodeId> suspected = new HashSet<>();
-    private final Map<NodeId, Long> suspectedUntilNanos = new HashMap<>();
+    private final Map<NodeId, Long> suspectedSinceNanos = new HashMap<>();
     private final Set<NodeId> unhealthy = new HashSet<>();
     private Topology topology = Topology.EMPTY;
     private Life life = Life.RUNNING;
@@ -79,9 +79,9 @@ final class SimNode {
         return suspected;
     }
 
-    /** Whether a suspicion of the peer ended less than {@code graceNanos} ago, so that others cannot know it yet. */
-    boolean hasJustSuspected(NodeId peer, long graceNanos) {
-        return suspectedUntilNanos.containsKey(peer) && world.now() - suspectedUntilNanos.get(peer) < graceNanos;
+    /** For how long this node has suspected the peer without a break; 0 if it does not. */
+    long suspectedFor(NodeId peer) {
+        return suspected.contains(peer) ? world.now() - suspectedSinceNanos.get(peer) : 0;
     }
 
     /** The nodes that this node knows to have a fault. Only {@link SimHealth} reports faults. */
@@ -168,9 +168,9 @@ final class SimNode {
         if (isReachable == suspected.contains(peer)) {
             if (isReachable) {
                 suspected.remove(peer);
-                suspectedUntilNanos.put(peer, world.now());
             } else {
                 suspected.add(peer);
+                suspectedSinceNanos.put(peer, world.now());
             }
             for (SimMember member : List.copyOf(members.values())) {
                 member.tell(isReachable ? new Input.PeerReachable(peer) : new Input.PeerUnreachable(peer));

@@ -210,6 +210,9 @@ final class SimOrchestrator {
             writes.add(new TopologyCommand.EndMoves(List.of(new TopologyCommand.MoveEnd(move.id(), outcome, "")), 0));
         }
         ReplicaCommand sent = given;
+        if (sent instanceof ReplicaCommand.Remove remove) {
+            world.checks.ordered(remove, reports.get(remove.partition()), view, host);
+        }
         world.trace("orders %s", sent);
         world.measured.ifPresent(plane -> plane.costs.sentReport(host.id, sent));
         SimNode primary = world.node(adminCommand.primary());

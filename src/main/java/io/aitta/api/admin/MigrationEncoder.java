@@ -144,9 +144,9 @@ final class MigrationEncoder {
         if (report.isEmpty()) {
             return "the partition's primary does not respond";
         }
-        var silent = peer(move, report).filter(peer -> !peer.reachable());
+        var silent = move.to().flatMap(report.get()::whySilent);
         if (silent.isPresent()) {
-            return "node " + move.to().get() + " does not respond";
+            return silent.get();
         }
         if (phase == MigrationPhase.MIGRATION_PHASE_WAITING && !report.get().settled()) {
             return "waiting for another membership change of the partition";
@@ -166,6 +166,6 @@ final class MigrationEncoder {
                 || peer(move, Optional.of(group))
                         .filter(peer -> !peer.caughtUp())
                         .isPresent();
-        return !isProgressing && MoveSteps.next(move, group) instanceof MoveSteps.Next.Wait wait ? wait.why() : "";
+        return isProgressing ? "" : MoveSteps.obstacle(move, group).orElse("");
     }
 }

@@ -216,7 +216,12 @@ final class OutboundConnection implements PeerSocket.Owner {
         if (isClosed) {
             return;
         }
-        dialer.health().dialed(node, why instanceof ConnectException);
+        // A proxy in front of a dead node accepts the connection and then closes it. But so does a slow process that is
+        // joining, and does not know this node yet.
+        boolean isRefused = why instanceof PeerSockets.GreetingRejected
+                ? dialer.health().hasEverHeard(node)
+                : why instanceof ConnectException;
+        dialer.health().dialed(node, isRefused);
         if (!hasWarned && System.nanoTime() - lastWorkedNanos >= WARN_AFTER_NANOS) {
             hasWarned = true;
             log.warn(

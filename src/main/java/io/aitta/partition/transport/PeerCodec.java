@@ -107,6 +107,7 @@ public final class PeerCodec {
                 .setHasJoined(heartbeat.hasJoined())
                 .setExcludesYou(heartbeat.excludesYou())
                 .setFsyncMillis(heartbeat.fsyncMillis())
+                .setIsStarved(heartbeat.isStarved())
                 .setIsDelta(previous != null);
         Set<NodeId> before = previous == null ? Set.of() : previous.reachable();
         // While the sender's view does not change, both sets are the same object, so the comparison costs nothing.
@@ -142,7 +143,8 @@ public final class PeerCodec {
                 record.getFaultKind().isEmpty()
                         ? Optional.empty()
                         : Optional.of(new Fault(faultKindOf(record), record.getFaultMessage(), stuckOf(record))),
-                record.getFsyncMillis());
+                record.getFsyncMillis(),
+                record.getIsStarved());
     }
 
     private static Set<NodeId> reachableOf(PeerHeartbeat record, @Nullable Heartbeat previous) {

@@ -14,6 +14,7 @@ import io.aitta.platform.security.NodeTls;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.topology.Topology;
+import io.aitta.topology.membership.Starvation;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
@@ -213,6 +214,7 @@ public final class PeerConnections implements AutoCloseable {
                 // Raft sends again what is not acknowledged.
             }
         }));
+        sockets.waitLongerFor(health::isLinkSlow);
         sockets.accept(this::accept);
         health.subscribe(() -> {
             review();
@@ -336,6 +338,7 @@ public final class PeerConnections implements AutoCloseable {
     private void accept(PeerSocket socket) {
         var from = (InetSocketAddress) requireNonNull(socket.acceptedFrom);
         var pass = gate.enter(from.getAddress(), socket::close).orElseThrow();
+        socket.waitLongerWhile(() -> health.isStarved(health.self()));
         socket.passTo(new Accepted(socket, pass), SILENCE_MILLIS);
     }
 
@@ -378,6 +381,8 @@ public final class PeerConnections implements AutoCloseable {
 
     private void serve(PeerGreeting greeting, PeerSocket socket, ConnectionGate.Pass pass) throws ProtocolException {
         requireCommonVersion(greeting);
+        var node = new NodeId(greeting.getFromNode());
+        socket.waitLongerWhile(() -> health.isLinkSlow(node));
         if (greeting.getChannel() == PeerGreeting.Channel.REPLICATION) {
             socket.passTo(new Inbound(greeting, socket, pass), SILENCE_MILLIS);
             socket.send(PeerFrames.MAGIC);
@@ -520,7 +525,7 @@ public final class PeerConnections implements AutoCloseable {
                 socket.close();
             }
             if (!latest.hearsYou()) {
-                reopenOutbound(SILENCE_MILLIS);
+                reopenOutbound(health.isLinkSlow(node) ? Starvation.SLOWDOWN * SILENCE_MILLIS : SILENCE_MILLIS);
             }
         }
 

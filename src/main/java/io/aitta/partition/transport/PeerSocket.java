@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.round.Round;
 import io.aitta.partition.transport.PeerFrames.Type;
+import io.aitta.topology.membership.Starvation;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
@@ -24,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,6 +104,7 @@ final class PeerSocket extends ChannelDuplexHandler {
     private final AtomicBoolean isFlushQueued = new AtomicBoolean();
 
     private long timeoutNanos;
+    private BooleanSupplier isLinkSlow = () -> false;
     private long waitingSinceNanos;
     private Future<?> timer = CompletableFuture.completedFuture(null);
 
@@ -120,6 +123,11 @@ final class PeerSocket extends ChannelDuplexHandler {
         timeoutNanos = TimeUnit.MILLISECONDS.toNanos(silenceMillis);
         waitingSinceNanos = System.nanoTime();
         checkSilence(waitingSinceNanos);
+    }
+
+    /** Makes all read timeouts {@link Starvation#SLOWDOWN} times as long while the condition holds. */
+    void waitLongerWhile(BooleanSupplier condition) {
+        isLinkSlow = condition;
     }
 
     /**
@@ -194,11 +202,13 @@ final class PeerSocket extends ChannelDuplexHandler {
         if (isClosed || timeoutNanos == 0) {
             return;
         }
-        long leftNanos = timeoutNanos - (channel.config().isAutoRead() ? Math.max(0, nowNanos - waitingSinceNanos) : 0);
+        long limitNanos = isLinkSlow.getAsBoolean() ? Starvation.SLOWDOWN * timeoutNanos : timeoutNanos;
+        long leftNanos = limitNanos - (channel.config().isAutoRead() ? Math.max(0, nowNanos - waitingSinceNanos) : 0);
         if (leftNanos <= 0) {
             close(new SocketTimeoutException("Read timed out"));
         } else {
-            timer = channel.eventLoop().schedule(this::checkAfterPoll, leftNanos, TimeUnit.NANOSECONDS);
+            timer = channel.eventLoop()
+                    .schedule(this::checkAfterPoll, Math.min(leftNanos, timeoutNanos), TimeUnit.NANOSECONDS);
         }
     }
 

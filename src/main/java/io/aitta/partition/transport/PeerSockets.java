@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import com.google.common.net.InetAddresses;
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.aitta.common.Exceptions;
+import io.aitta.common.NodeId;
 import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.netty.TlsHandlers;
 import io.aitta.platform.security.ConnectionGate;
@@ -37,6 +38,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
@@ -65,6 +67,7 @@ final class PeerSockets {
     private final ServerSocketChannel server;
     private final @Nullable InetSocketAddress source;
     private final Optional<NodeTls> tls;
+    private volatile Predicate<NodeId> isLinkSlow = node -> false;
 
     /** See {@link PeerConnections#PeerConnections}. */
     PeerSockets(String bindHost, int port, String sourceHost, Optional<NodeTls> tls) throws IOException {
@@ -119,6 +122,11 @@ final class PeerSockets {
 
     int port() {
         return server.socket().getLocalPort();
+    }
+
+    /** See {@link PeerSocket#waitLongerWhile}; for the sockets that are dialed from now on. */
+    void waitLongerFor(Predicate<NodeId> nodes) {
+        isLinkSlow = nodes;
     }
 
     /** @param acceptor gets each new socket on the {@link #inboundLoop}, and must give it an owner */
@@ -184,12 +192,23 @@ final class PeerSockets {
                 failed.accept(
                         why instanceof ConnectTimeoutException ? new SocketTimeoutException("Connect timed out") : why);
             } else {
+                var node = new NodeId(greeting.getToNode());
+                socket.waitLongerWhile(() -> isLinkSlow.test(node));
                 socket.passTo(new Greeter(socket, opened, failed), PeerConnections.SILENCE_MILLIS);
                 socket.send(PeerFrames.MAGIC
                         .concat(PeerFrames.frame(PeerFrames.Type.GREETING, greeting.toByteArray()))
                         .concat(PeerFrames.padding(PeerFrames.GREETING_PADDING)));
             }
         });
+    }
+
+    /** The other side has accepted a connection, and has closed it instead of responding to the greeting. */
+    static final class GreetingRejected extends ConnectException {
+        private static final long serialVersionUID = 1;
+
+        GreetingRejected(String message) {
+            super(message);
+        }
     }
 
     /** Waits for the response to a greeting. */
@@ -202,9 +221,8 @@ final class PeerSockets {
 
         @Override
         public void closed(Throwable why) {
-            // A proxy in front of a dead node accepts the connection and then closes it, so that counts as refused.
             failed.accept(
-                    why instanceof SocketTimeoutException ? why : new ConnectException(Exceptions.messageOf(why)));
+                    why instanceof SocketTimeoutException ? why : new GreetingRejected(Exceptions.messageOf(why)));
         }
     }
 

@@ -72,6 +72,19 @@ public interface ClusterHealth {
         return false;
     }
 
+    /**
+     * Whether the node is starved of CPU time ({@link io.aitta.topology.membership.Starvation}); for another node,
+     * according to its last heartbeat. This is no {@link Fault}: the node is slow, but works.
+     */
+    default boolean isStarved(NodeId node) {
+        return false;
+    }
+
+    /** Whether a member is starved, and so may report working members as unreachable. */
+    default boolean isAnyStarved() {
+        return members().stream().anyMatch(member -> isStarved(member.node()));
+    }
+
     /** The address of the node's actor system; empty if it is not a member. */
     Optional<String> addressOf(NodeId node);
 

@@ -169,8 +169,12 @@ final class Evidence {
      * which case their links say nothing about the network.
      *
      * @param justLost nodes whose heartbeats stopped so recently that Pekko would still report them as up if they had died
+     * @param starved nodes that lack CPU time, which explains their broken links. If this node is one, it blames no node
      */
-    Map<NodeId, Fault> isolated(Set<NodeId> justLost) {
+    Map<NodeId, Fault> isolated(Set<NodeId> justLost, Set<NodeId> starved) {
+        if (starved.contains(self)) {
+            return Map.of();
+        }
         var reports = new HashMap<NodeId, Set<NodeId>>();
         var running = new HashSet<NodeId>();
         peers.forEach((node, peer) -> {
@@ -190,6 +194,7 @@ final class Evidence {
                         .filter(member -> member.state() == NodeState.DOWN)
                         .isPresent()
                 || peer(node).filter(peer -> !peer.heartbeat().hasJoined()).isPresent());
+        running.removeAll(starved);
         var builder = new BrokenLinks.Builder<NodeId>();
         reports.forEach((node, reached) -> {
             // An optimization: a peer's reachable nodes are all among the candidates, so a peer that reports as many

@@ -3,6 +3,7 @@ package io.aitta.platform.health;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.platform.health.Evidence.Peer;
+import io.aitta.topology.membership.Starvation;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -55,6 +56,12 @@ public final class HealthMonitor implements ClusterHealth {
     /** The interval at which Pekko's connections are reopened to a node that responds only on its replication port. */
     private static final long RECONNECT_NANOS = Duration.ofSeconds(5).toNanos();
 
+    /** See {@link #gracePeriodOf}. It ends, because a starved node may also have a closed cluster port. */
+    private static final Duration GRACE_WHILE_HEARD = Duration.ofSeconds(60);
+
+    /** See {@link #gracePeriodOf}. New members need this time to open their replication connections. */
+    private static final Duration GRACE_WHILE_SILENT = Duration.ofSeconds(10);
+
     /**
      * The state of the local disks. The functions must not block.
      *
@@ -93,6 +100,15 @@ public final class HealthMonitor implements ClusterHealth {
 
     /** The nodes whose machines refused the last attempt to connect; see {@link #dialed}. */
     private final Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
+
+    /** The process that has sent each node's last heartbeat. */
+    private final Map<NodeId, Long> lastSenders = new ConcurrentHashMap<>();
+
+    /** See {@link #isStarved}. A node stays in the set while it is silent, until it is no longer a member. */
+    private final Set<NodeId> starved = ConcurrentHashMap.newKeySet();
+
+    @GuardedBy("this")
+    private final Starvation starvation = new Starvation();
 
     @GuardedBy("this")
     private final Map<NodeId, Peer> peers = new HashMap<>();
@@ -192,6 +208,39 @@ public final class HealthMonitor implements ClusterHealth {
     }
 
     @Override
+    public boolean isStarved(NodeId node) {
+        return starved.contains(node);
+    }
+
+    /** A starved node that has fallen silent does not count: it reports nothing. */
+    @Override
+    public boolean isAnyStarved() {
+        return starved.stream()
+                .anyMatch(node -> node.equals(self) || verdict(node).isHeard());
+    }
+
+    /** Whether this node or the other one is starved, so that messages between them may take seconds. */
+    public boolean isLinkSlow(NodeId node) {
+        return isStarved(self) || isStarved(node);
+    }
+
+    /**
+     * For how long Pekko's failure detector must tolerate the silence of a member. Zero unless the link to the member is
+     * slow, and zero once the member has closed its connection, as a killed process does.
+     *
+     * @param address the address of the member's actor system
+     */
+    public Duration gracePeriodOf(String address) {
+        return members().stream()
+                .filter(member -> member.address().equals(address))
+                .filter(member -> isLinkSlow(member.node()) && !isConnectionClosed(member.node()))
+                .filter(member -> !hasExited(member.node(), member.process()))
+                .map(member -> verdict(member.node()).isHeard() ? GRACE_WHILE_HEARD : GRACE_WHILE_SILENT)
+                .findAny()
+                .orElse(Duration.ZERO);
+    }
+
+    @Override
     public Optional<String> addressOf(NodeId node) {
         return verdict(node).address();
     }
@@ -252,6 +301,13 @@ public final class HealthMonitor implements ClusterHealth {
                 .orElseGet(() -> refusing.contains(node));
     }
 
+    /** Whether a heartbeat has arrived from the process that is the node's member now. */
+    public boolean hasEverHeard(NodeId node) {
+        return memberOf(node)
+                .filter(member -> Objects.equals(lastSenders.get(node), member.process()))
+                .isPresent();
+    }
+
     /** The stuck replicas of all nodes. */
     public Set<Fault.StuckReplica> stuckReplicas() {
         var all = new HashSet<Fault.StuckReplica>();
@@ -268,7 +324,8 @@ public final class HealthMonitor implements ClusterHealth {
                 now.evidence().excludes(node),
                 now.evidence().reachable(),
                 faultOf(self),
-                disks.fsyncMillis().getAsInt());
+                disks.fsyncMillis().getAsInt(),
+                isStarved(self));
     }
 
     // ---- the sources --------------------------------------------------------------------------------------------
@@ -282,6 +339,8 @@ public final class HealthMonitor implements ClusterHealth {
         heardAt.put(node, nanos.getAsLong());
         justLost.remove(node);
         closed.remove(node);
+        lastSenders.put(node, peerProcess);
+        setStarved(node, heartbeat.isStarved());
         var before = peers.put(node, peer);
         if (before == null || before.process() != peerProcess || !heartbeat.hasSameStateAs(before.heartbeat())) {
             evaluate();
@@ -351,9 +410,32 @@ public final class HealthMonitor implements ClusterHealth {
         listeners.forEach(HealthMonitor::call);
     }
 
+    /** Reports how long a task of this node waits before it runs. Call it four times a second. */
+    public synchronized void delayed(long delayNanos) {
+        starvation.observe(delayNanos);
+        if (!setStarved(self, starvation.isStarved())) {
+            return;
+        }
+        isReviewDue = true;
+        if (starvation.isStarved()) {
+            changes.warn(
+                    "This node is starved of CPU time: its threads wait for more than 100 ms before they run. It is"
+                            + " slow, and takes longer to notice a silent node. Look for other processes on its machine, a CPU"
+                            + " limit, swapping, or long garbage collections");
+        } else {
+            changes.info("This node gets enough CPU time again");
+        }
+    }
+
+    /** Returns whether that is a change. */
+    private boolean setStarved(NodeId node, boolean isStarved) {
+        return isStarved ? starved.add(node) : starved.remove(node);
+    }
+
     /** Re-evaluates timeouts and disk state. Call it several times a second, and when a disk hangs or recovers. */
     public synchronized void tick() {
-        slowDisk.observe(nanos.getAsLong(), disks.fsyncMillis().getAsInt(), peerFsyncMillis());
+        // The fsyncs of a starved node include its waits for a CPU.
+        slowDisk.observe(nanos.getAsLong(), isStarved(self) ? 0 : fsyncMillis(), peerFsyncMillis());
         if (expireJustLost(nanos.getAsLong())
                 || isReviewDue
                 || !judge(self, view.evidence(), Optional.empty()).equals(verdict(self))) {
@@ -391,7 +473,10 @@ public final class HealthMonitor implements ClusterHealth {
         long now = nanos.getAsLong();
         var evidence = new Evidence(self, process, members, peers);
         expireJustLost(now);
-        var suspected = new HashMap<>(evidence.isolated(justLost.keySet()));
+        var known = evidence.nodes();
+        starved.retainAll(known);
+        lastSenders.keySet().retainAll(known);
+        var suspected = new HashMap<>(evidence.isolated(justLost.keySet(), starved));
         evidence.removal(distant).ifPresent(removal -> suspected.put(self, removal));
         isReviewDue = !suspected.isEmpty();
         networkFaults = lasting(suspected, now);
@@ -491,7 +576,8 @@ public final class HealthMonitor implements ClusterHealth {
                     call(() -> reconnect.accept(member.get().address()));
                 }
                 if (isDue || !staysStuck || due == null) {
-                    reconnectAt.put(node, now + RECONNECT_NANOS);
+                    // Reopening drops the messages in flight, and a starved node may need longer to send them.
+                    reconnectAt.put(node, now + RECONNECT_NANOS * (isLinkSlow(node) ? Starvation.SLOWDOWN : 1));
                 }
             }
         }

@@ -14,6 +14,7 @@ import java.util.Set;
  * @param reachable the nodes that the sender reaches on both the replication port and the cluster port, including
  *     itself. After its first heartbeat, a connection carries only the changes of this set
  * @param fsyncMillis see {@link FsyncProbe#millis()}
+ * @param isStarved see {@link ClusterHealth#isStarved}
  */
 public record Heartbeat(
         boolean hearsYou,
@@ -21,14 +22,15 @@ public record Heartbeat(
         boolean excludesYou,
         Set<NodeId> reachable,
         Optional<Fault> fault,
-        int fsyncMillis) {
+        int fsyncMillis,
+        boolean isStarved) {
     public Heartbeat {
         reachable = Set.copyOf(reachable);
     }
 
     /** A copy with {@code hasJoined} false, so that the sender does not count as connected. Used for fenced nodes. */
     public Heartbeat withoutReplicas() {
-        return new Heartbeat(hearsYou, false, excludesYou, reachable, fault, fsyncMillis);
+        return new Heartbeat(hearsYou, false, excludesYou, reachable, fault, fsyncMillis, isStarved);
     }
 
     /**
@@ -39,6 +41,7 @@ public record Heartbeat(
         return hearsYou == other.hearsYou
                 && hasJoined == other.hasJoined
                 && excludesYou == other.excludesYou
+                && isStarved == other.isStarved
                 && fault.equals(other.fault);
     }
 

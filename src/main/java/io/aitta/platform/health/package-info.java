@@ -27,6 +27,10 @@
  * to rejoin once its partitions can spare it. A minority removes no members. It rejects writes and strong reads, and
  * serves eventual reads.
  *
+ * <p><b>Starved is not broken.</b> A node that lacks CPU time says so in its heartbeats ({@code Starvation}). Timeouts between
+ * it and other nodes are then longer, its broken links and its slow fsyncs are no faults, and no member whose heartbeats
+ * arrive is removed.
+ *
  * <p>Two dependencies on Pekko Cluster remain. A node that starts must join before Cluster Sharding starts its
  * replicas. And the singleton runs on the oldest member, so an unhealthy node passes the singleton on by leaving and
  * restarting.

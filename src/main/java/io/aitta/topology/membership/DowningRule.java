@@ -34,20 +34,47 @@ public final class DowningRule {
         ALIVE
     }
 
+    /**
+     * For how long a member has been unreachable, as far as that time counts against it.
+     *
+     * @param millis restarts when the member's replication connections begin or cease to work
+     * @param exitedMillis the most recent part of that time, during which the member has been {@link Liveness#EXITED}. A
+     *     starved process that closes one connection looks so for a moment
+     */
+    public record Suspicion(Liveness sign, long millis, long exitedMillis) {
+        public static Suspicion of(Liveness sign) {
+            return new Suspicion(sign, 0, 0);
+        }
+
+        /**
+         * The suspicion one tick later. Counting ticks keeps a pause of this node from counting against other nodes.
+         *
+         * @param isStarved whether {@link Starvation} may be why the member is unreachable. A member whose heartbeats
+         *     arrive is then never removed, and any other only after a longer time
+         */
+        public Suspicion after(long tickMillis, Liveness now, boolean isStarved) {
+            if (now == Liveness.ALIVE && isStarved) {
+                return of(now);
+            }
+            long counted = isStarved ? tickMillis / Starvation.SLOWDOWN : tickMillis;
+            long before = (now == Liveness.ALIVE) == (sign == Liveness.ALIVE) ? millis : 0;
+            return new Suspicion(now, before + counted, now == Liveness.EXITED ? exitedMillis + counted : 0);
+        }
+    }
+
     private DowningRule() {}
 
     /**
-     * @param millis how long the member has been unreachable
      * @param isBlocking whether the member blocks others: another member cannot join or leave, an admin command
      *     cannot run, or a load's pause cannot end, until it is removed
      * @return the reason to log; empty if the member stays
      */
-    public static Optional<String> reasonToRemove(
-            Liveness sign, long millis, boolean isBlocking, long removeAfterMillis) {
-        if (sign == Liveness.EXITED && millis >= EXITED_MILLIS) {
+    public static Optional<String> reasonToRemove(Suspicion suspicion, boolean isBlocking, long removeAfterMillis) {
+        long millis = suspicion.millis();
+        if (suspicion.exitedMillis() >= EXITED_MILLIS) {
             return Optional.of("its process has exited");
         }
-        if (isBlocking && millis >= (sign == Liveness.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
+        if (isBlocking && millis >= (suspicion.sign() == Liveness.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
             return Optional.of(
                     "it is unreachable, and an admin command, a load, or a joining or leaving node waits for it");
         }

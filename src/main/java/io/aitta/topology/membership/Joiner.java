@@ -224,7 +224,12 @@ public final class Joiner {
         Announcement other = greeting.announcement();
         var succession = new Succession(view.topology());
         boolean isOfFormerCluster = succession.hasReplaced(other.cluster());
-        election.receive(isOfFormerCluster || settings.isToForce() ? other.withoutCluster() : other, view.now());
+        var counted = isOfFormerCluster || settings.isToForce() ? other.withoutCluster() : other;
+        if (greeting.request()) {
+            election.receive(counted, view.now());
+        } else {
+            election.receiveResponse(counted, view.now());
+        }
         fence.receive(greeting, clusterId(view), view.now());
         if (succession.mayAdmit(other.node(), other.cluster())) {
             // The other node decides whether the new topology lists its data directory. If not, the greeting that
@@ -304,8 +309,9 @@ public final class Joiner {
         if (state == State.SEARCHING) {
             carryOut(election.decide(now), view);
         }
-        // Keep asking while joining: if the join fails, the earlier responses will be stale.
-        if (!election.vote().equals(askedWithVote) || now - askedAt > ASK_AGAIN) {
+        // Keep asking while joining: if the join fails, the earlier responses will be stale. Slow nodes are asked less
+        // often, or their backlog would grow.
+        if (!election.vote().equals(askedWithVote) || now - askedAt > election.stretched(ASK_AGAIN)) {
             askAll(view);
         }
     }

@@ -9,7 +9,8 @@ import java.util.Set;
  *
  * @param hasSelf whether this node is joining or up. It is not before it has joined, nor while it leaves
  * @param addresses the addresses of all members, whatever their status
- * @param unreachable those of the addresses that the failure detector has marked unreachable
+ * @param unreachable those of the addresses that the failure detector has marked unreachable, and whose
+ *     heartbeats do not arrive on the replication port either
  * @param nodes the ids of the members that are nodes of Aitta
  * @param oldest the address of the oldest member; empty if there are no members
  */

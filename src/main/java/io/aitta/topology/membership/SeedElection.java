@@ -35,13 +35,15 @@ import java.util.stream.Collectors;
  */
 public final class SeedElection {
     private static final long MILLI = 1_000_000;
-    /** A vote expires when its candidate has been silent for this long. */
+    /** A vote expires when its candidate has been silent for this long; see {@link #stretched}. */
     static final long VOTE_TIMEOUT = 4_000 * MILLI;
     /**
      * A vote only counts if it responds to a message that the candidate sent within this time. This is well below
      * {@link #VOTE_TIMEOUT}, so that a candidate stops counting a vote before the voter lets it expire.
      */
     static final long VOTE_MAX_AGE = 2_000 * MILLI;
+    /** {@link #VOTE_MAX_AGE} is stretched to this many round trips. */
+    private static final int ROUND_TRIPS_PER_VOTE = 4;
     /** How long a minority of a remembered cluster waits for nodes that are down. */
     static final long MINORITY_WAIT = 10_000 * MILLI;
     /**
@@ -115,7 +117,8 @@ public final class SeedElection {
         record Reject(String message) implements Step {}
     }
 
-    private record Received(Announcement announcement, long at) {}
+    /** @param roundTrip how long the sender's last response took; 0 if there was none */
+    private record Received(Announcement announcement, long at, long roundTrip) {}
 
     private final NodeId self;
     private final String address;
@@ -223,9 +226,29 @@ public final class SeedElection {
     public void receive(Announcement announcement, long now) {
         forgetSilent(now);
         if (!announcement.address().equals(address)) {
-            received.put(announcement.address(), new Received(announcement, now));
+            var last = received.get(announcement.address());
+            received.put(announcement.address(), new Received(announcement, now, last == null ? 0 : last.roundTrip()));
             ports.put(announcement.address(), Port.OPEN);
         }
+    }
+
+    /** Like {@link #receive}, for an announcement that was sent as soon as a request of this node had arrived. */
+    void receiveResponse(Announcement response, long now) {
+        receive(response, now);
+        if (response.responses() > 0) {
+            received.replace(response.address(), new Received(response, now, now - response.responses()));
+        }
+    }
+
+    /**
+     * Stretches a time that suits fast nodes to the slowest round trip. Between starved nodes, every vote would otherwise be
+     * too old when it arrives. No vote counts for so long that its voter may have stopped waiting for this node.
+     */
+    long stretched(long nanos) {
+        long slowest =
+                received.values().stream().mapToLong(Received::roundTrip).max().orElse(0);
+        long maxAge = Math.min(ROUND_TRIPS_PER_VOTE * slowest, waitForPeers / 2);
+        return nanos * Math.max(1, maxAge / VOTE_MAX_AGE);
     }
 
     /** The announcement to send while this node has not joined a running cluster. */
@@ -316,7 +339,8 @@ public final class SeedElection {
     }
 
     private void forgetSilent(long now) {
-        received.values().removeIf(last -> now - last.at() > VOTE_TIMEOUT);
+        long timeout = stretched(VOTE_TIMEOUT);
+        received.values().removeIf(last -> now - last.at() > timeout);
     }
 
     /**
@@ -356,10 +380,11 @@ public final class SeedElection {
         if (contacts.isEmpty()) {
             return true;
         }
+        long maxAge = stretched(VOTE_MAX_AGE);
         var voters = announcements().stream()
                 .filter(this::formsSameCluster)
                 .filter(other -> other.vote().equals(address))
-                .filter(other -> other.responses() > votedAt && now - other.responses() <= VOTE_MAX_AGE)
+                .filter(other -> other.responses() > votedAt && now - other.responses() <= maxAge)
                 .toList();
         if (cluster.isEmpty()) {
             long votes = voters.stream()

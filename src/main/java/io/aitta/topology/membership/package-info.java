@@ -6,6 +6,7 @@
  *
  * <ul>
  *   <li>Which node is removed from the cluster: {@code DowningRule}.
+ *   <li>When a node counts as starved of CPU time: {@code Starvation}.
  *   <li>Which nodes form a cluster: {@code SeedElection}, from what {@code PortProbe} finds; for a new one
  *       {@code Bootstrap}.
  *   <li>Which of two running parts of a cluster restarts and joins the other: {@code MergeRule}.

@@ -24,10 +24,13 @@ import java.util.Set;
 
 /**
  * Advances the moves in progress, by the rules of {@link MoveSteps}. It throttles writes if a learner cannot catch up,
- * and cancels moves whose target is unreachable for too long or runs out of disk space, and {@link NeedlessRepairs}. Not
- * thread-safe.
+ * and cancels moves whose target is unreachable for too long or runs out of disk space, {@link StalledMoves} and
+ * {@link NeedlessRepairs}. Not thread-safe.
  */
 final class MoveDriver {
+    /** A move may stall this much longer than its target may be away, so a node that cannot start replicas restarts first. */
+    private static final long STALL_MARGIN_NANOS = 120_000_000_000L;
+
     private final Reconciler.Settings settings;
 
     /**
@@ -50,6 +53,7 @@ final class MoveDriver {
     private final Map<Long, MoveEnd> cancelReasons = new HashMap<>();
 
     private final NeedlessRepairs needless = new NeedlessRepairs();
+    private final StalledMoves stalled;
 
     private List<MoveEnd> ends = new ArrayList<>();
     private List<Preference> promoted = new ArrayList<>();
@@ -57,6 +61,7 @@ final class MoveDriver {
 
     MoveDriver(Reconciler.Settings settings) {
         this.settings = settings;
+        stalled = new StalledMoves(settings.targetTimeoutNanos() + STALL_MARGIN_NANOS);
     }
 
     void decide(ReconcileContext now) {
@@ -74,6 +79,7 @@ final class MoveDriver {
     private void forgetOthers(Set<Long> ids) {
         seen.keySet().retainAll(ids);
         lags.keySet().retainAll(ids);
+        stalled.retain(ids);
         cancelReasons.keySet().retainAll(ids);
     }
 
@@ -99,13 +105,22 @@ final class MoveDriver {
         // Take no steps during a forced recovery, which would undo any membership change.
         PartitionReport report =
                 latest == null || present.epoch.isNewerThan(latest.epoch()) || partition.recovering() ? null : latest;
-        String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
+        Optional<String> stall = stalled.observe(move, report, now.nowNanos());
+        // A new voter that works is kept, because the partition may need its copy.
+        boolean hasWorkingVoter = report != null
+                && move.to()
+                        .filter(report.membership()::isVoter)
+                        .filter(report::isWorking)
+                        .isPresent();
+        String reasonToCancel = move.cancelling()
+                ? ""
+                : stall.filter(why -> !hasWorkingVoter).orElseGet(() -> reasonToCancel(move, partition, now));
         if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
             cancel(move, Outcome.FAILED, reasonToCancel);
         } else if (report != null && !move.cancelling() && needless.tryCancel(move, report, now)) {
             cancel(move, Outcome.CANCELLED, "node " + move.from().orElseThrow() + " has returned with its data");
         } else if (report != null && !isNewlyPromoted(move, partition, report)) {
-            step(move, report, now);
+            step(move, report, stall, now);
         }
     }
 
@@ -167,12 +182,21 @@ final class MoveDriver {
         return "node " + node + " has been away for too long";
     }
 
-    private void step(Move move, PartitionReport report, ReconcileContext now) {
-        MoveSteps.Next next = MoveSteps.next(move, report);
-        if (next.equals(MoveSteps.NO_MAJORITY)) {
-            next = withoutLostVoter(report, now)
-                    .or(() -> yieldToRepair(move, report, now.times()))
+    /** @param stall see {@link StalledMoves#observe} */
+    private void step(Move move, PartitionReport report, Optional<String> stall, ReconcileContext now) {
+        var lost = new HashSet<>(now.times().lost());
+        move.to()
+                .filter(to -> now.times().unreachableFor(to) > settings.targetTimeoutNanos())
+                .ifPresent(lost::add);
+        MoveSteps.Next next = MoveSteps.next(move, report, lost);
+        if (next.equals(MoveSteps.NO_MAJORITY) || next.equals(MoveSteps.NO_SPARE_COPY)) {
+            next = lostVoter(report, now.times())
+                    .or(() -> stall)
+                    .flatMap(why -> endWithAllVoters(move, report, why))
+                    .or(() -> withoutLostVoter(report, now))
                     .orElse(next);
+        } else if (next instanceof MoveSteps.Next.Wait && report.serving() && report.settled()) {
+            next = stall.flatMap(why -> endWithAllVoters(move, report, why)).orElse(next);
         }
         if (next instanceof MoveSteps.Next.End over) {
             ends.add(explained(move, over.end(), now.times()));
@@ -205,23 +229,29 @@ final class MoveDriver {
     }
 
     /**
-     * Ends a move whose last step, the removal of a voter, waits for another voter that is due for repair; empty if
-     * there is no such voter. A partition has one move at a time, so the move and the repair would wait for each other.
-     * All voters stay, because the majority needs each working voter. The planner then repairs the partition.
+     * Names a voter that is due for repair; empty if there is none. A partition has one move at a time, so a move that
+     * waits for this voter and the repair would wait for each other.
      */
-    private static Optional<MoveSteps.Next> yieldToRepair(Move move, PartitionReport report, NodeUptimes times) {
+    private static Optional<String> lostVoter(PartitionReport report, NodeUptimes times) {
+        return report.membership().voters().stream()
+                .filter(voter -> !report.isReachable(voter) && times.lost().contains(voter))
+                .findFirst()
+                .map(voter -> unreachableReason(voter) + ", and the partition needs all other voters");
+    }
+
+    /**
+     * Ends a move without its last step, the removal of a voter; empty if the move has not come so far. All voters stay,
+     * and the planner then repairs or trims the partition.
+     */
+    private static Optional<MoveSteps.Next> endWithAllVoters(Move move, PartitionReport report, String why) {
         var members = report.membership();
         // Without a majority, no repair can begin. A new replica that is not a voter can still be rolled back.
         if (!report.hasWorkingMajorityOf(members)
                 || !move.to().map(members::isVoter).orElse(true)) {
             return Optional.empty();
         }
-        boolean hasNewVoter = move.to().isPresent();
-        return members.voters().stream()
-                .filter(voter -> !report.isReachable(voter) && times.lost().contains(voter))
-                .findFirst()
-                .map(voter -> unreachableReason(voter) + ", and the majority needs all other voters")
-                .map(why -> new MoveSteps.Next.End(new MoveEnd(move.id(), Outcome.FAILED, why, hasNewVoter)));
+        return Optional.of(new MoveSteps.Next.End(
+                new MoveEnd(move.id(), Outcome.FAILED, why, move.to().isPresent())));
     }
 
     /** Gives a cancelled move its outcome and reason, if the orchestrator itself cancelled it. */

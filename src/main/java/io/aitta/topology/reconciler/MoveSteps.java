@@ -1,6 +1,7 @@
 package io.aitta.topology.reconciler;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Invariant;
@@ -18,6 +19,7 @@ import io.aitta.topology.TopologyCommand.MoveEnd;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority
- * of the remaining voters are working. A new replica that should remain a learner is never promoted.
+ * of the remaining voters are working, and while its copy is of use, only if all of them are. A new replica that should remain a learner is never promoted.
  *
  * <p>A voter is demoted to a learner in two membership changes: it is removed from the group, and added again as a
  * learner. The topology lists the replica throughout, so it keeps its data. A single change would reach the voter
@@ -47,6 +49,9 @@ public final class MoveSteps {
 
     /** The wait that is returned when the next membership change would leave the group without a working majority. */
     static final Next NO_MAJORITY = new Next.Wait("waiting for a majority");
+
+    /** The wait that is returned when the next step would discard a copy that the partition may need. */
+    static final Next NO_SPARE_COPY = new Next.Wait("waiting for the remaining replicas");
 
     private MoveSteps() {}
 
@@ -66,8 +71,16 @@ public final class MoveSteps {
         record Wait(String why) implements Next {}
     }
 
-    /** @param report the report of the partition's current primary */
+    /** The next step while no node is lost. */
     public static Next next(Move move, PartitionReport report) {
+        return next(move, report, Set.of());
+    }
+
+    /**
+     * @param report the report of the partition's current primary
+     * @param lost the nodes for which the move no longer waits
+     */
+    static Next next(Move move, PartitionReport report, Set<NodeId> lost) {
         if (report.transferring()) {
             return new Next.Wait("transferring the primary");
         } else if (!report.serving()) {
@@ -75,7 +88,9 @@ public final class MoveSteps {
         } else if (!report.settled()) {
             return new Next.Wait("agreeing on the members");
         }
-        return move.cancelling() && canBeCancelled(move, report) ? cancel(move, report) : advance(move, report);
+        return move.cancelling() && canBeCancelled(move, report)
+                ? cancel(move, report, lost)
+                : advance(move, report, lost);
     }
 
     /**
@@ -97,11 +112,11 @@ public final class MoveSteps {
         return move.demotes() ? members.isVoter(from) : members.contains(from);
     }
 
-    private static Next cancel(Move move, PartitionReport report) {
+    private static Next cancel(Move move, PartitionReport report, Set<NodeId> lost) {
         Membership members = report.membership();
         Optional<NodeId> added = move.to().filter(move.promotes() ? members::isVoter : members::contains);
         if (added.isPresent()) {
-            return remove(added.get(), report);
+            return removeIfSpare(added.get(), move, report, lost);
         }
         return move.to()
                 .filter(to -> move.promotes() && !members.contains(to))
@@ -113,10 +128,10 @@ public final class MoveSteps {
         return new Next.Tell(new ReplicaCommand.AddLearner(report.partition(), report.primary(), report.term(), node));
     }
 
-    private static Next advance(Move move, PartitionReport report) {
+    private static Next advance(Move move, PartitionReport report, Set<NodeId> lost) {
         return move.to()
                 .flatMap(to -> nextForNewReplica(to, move, report))
-                .orElseGet(() -> nextForOldReplica(move, report));
+                .orElseGet(() -> nextForOldReplica(move, report, lost));
     }
 
     /** The next step for the new replica; empty if it has its final role. */
@@ -145,7 +160,7 @@ public final class MoveSteps {
                 : Optional.of(NO_MAJORITY);
     }
 
-    private static Next nextForOldReplica(Move move, PartitionReport report) {
+    private static Next nextForOldReplica(Move move, PartitionReport report, Set<NodeId> lost) {
         Optional<NodeId> leaving = move.from().filter(from -> hasFormerRole(from, move, report.membership()));
         if (leaving.isEmpty()) {
             return move.from()
@@ -158,34 +173,52 @@ public final class MoveSteps {
             return end(move, Outcome.FAILED, from + " holds the only voter");
         } else if (from.equals(report.primary())) {
             return transferPrimary(move, report);
-        } else if (!mayBeRemoved(move, report) && !blocksMajority(from, report)) {
-            return new Next.Wait("waiting for the remaining replicas");
         }
-        return remove(from, report);
+        // Only the removal of an expendable voter can restore a majority before the successor is ready.
+        boolean restoresMajority = isExpendable(from, move, report, lost) && !report.hasMajority();
+        return move.to().map(report::isWorking).orElse(true) || restoresMajority
+                ? removeIfSpare(from, move, report, lost)
+                : NO_SPARE_COPY;
     }
 
     /**
-     * Whether the old replica may be removed now. If it has a successor, the successor must be working
-     * ({@link PartitionReport#isWorking}). Otherwise all remaining voters must be working, unless an administrator
-     * requested the removal, or the old replica is a learner or is unavailable.
+     * Like {@link #remove}, but a voter stays while any other voter is not working, unless it is expendable. Suppose that
+     * two of four voters are unreachable. Removing one would restore the majority, but if that one then returns and the
+     * other does not, two copies are left instead of three.
      */
-    private static boolean mayBeRemoved(Move move, PartitionReport report) {
-        if (move.to().isPresent()) {
-            return report.isWorking(move.to().get());
-        }
-        return move.cause() == MOVE_CAUSE_MANUAL
-                || report.membership().isLearner(move.from().orElseThrow())
-                || report.membership().without(move.from().orElseThrow()).voters().stream()
-                        .allMatch(report::isWorking)
-                || report.isUnavailable(move.from().orElseThrow());
+    private static Next removeIfSpare(NodeId member, Move move, PartitionReport report, Set<NodeId> lost) {
+        boolean isSpare = !report.membership().isVoter(member)
+                || report.membership().without(member).voters().stream().allMatch(report::isWorking)
+                || isExpendable(member, move, report, lost);
+        Next removal = remove(member, report);
+        return isSpare || removal.equals(NO_MAJORITY) ? removal : NO_SPARE_COPY;
     }
 
     /**
-     * Whether an unreachable replica should be removed before its successor is ready, so that the remaining voters have
-     * a majority.
+     * Whether a member's copy is not worth keeping: it is too old to catch up, its node is lost, or an administrator wants
+     * one replica fewer. A repair proves that its source was lost, even if a new orchestrator has not waited for it yet.
      */
-    private static boolean blocksMajority(NodeId from, PartitionReport report) {
-        return report.isUnavailable(from) && !report.hasMajority();
+    private static boolean isExpendable(NodeId member, Move move, PartitionReport report, Set<NodeId> lost) {
+        if (report.isReachable(member) && report.isUnavailable(member)) {
+            return true;
+        }
+        boolean isSource = move.from().equals(Optional.of(member));
+        boolean isLost = lost.contains(member) || isSource && move.cause() == MOVE_CAUSE_REPAIR;
+        return isLost && !report.isReachable(member)
+                || isSource && move.to().isEmpty() && move.cause() == MOVE_CAUSE_MANUAL;
+    }
+
+    /** What the move waits for, with a voter that does not respond if there is one; empty if a step is due. */
+    public static Optional<String> obstacle(Move move, PartitionReport report) {
+        if (!(next(move, report) instanceof Next.Wait wait)) {
+            return Optional.empty();
+        }
+        return Optional.of(wait.why()
+                + report.membership().voters().stream()
+                        .flatMap(voter -> report.whySilent(voter).stream())
+                        .findFirst()
+                        .map(why -> ": " + why)
+                        .orElse(""));
     }
 
     /**

@@ -10,6 +10,7 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
@@ -97,6 +98,18 @@ public record PartitionReport(
     boolean isWorking(NodeId member) {
         Peer peer = peers.get(member);
         return member.equals(primary) || peer != null && peer.hasAcknowledged() && !isUnavailable(member);
+    }
+
+    /** Says that a member does not respond to the primary, for operators; empty if it does, or is not a member. */
+    public Optional<String> whySilent(NodeId member) {
+        Peer peer = peers.get(member);
+        if (peer == null || peer.reachable() && (peer.hasAcknowledged() || peer.needsSnapshot())) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                peer.reachable()
+                        ? "node " + member + " is connected, but its replica has not responded"
+                        : "node " + member + " does not respond");
     }
 
     /** Whether the member is known to append log entries, and lacks at most {@code maxLag} of them. */

@@ -18,6 +18,7 @@
  *       {@code WriteTraffic} and {@code ReplicaCost} measure; {@code SplitRules}.
  *   <li>What the balancer remembers, and how long a partition rests: {@code CostHistory}.
  *   <li>When the replicas of a lost node are replaced: {@code NodeUptimes}.
+ *   <li>When a move without progress ends: {@code StalledMoves}.
  *   <li>When a load's switch is aborted, or the load of a dead command is cancelled: {@code LoadSupervisor}.
  * </ul>
  */

@@ -247,7 +247,7 @@ class ReplicaServiceTest {
                         N2, new Peer(new LogIndex(100), true, false, true, false),
                         N3, new Peer(new LogIndex(90), false, false, false, false)));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
-        assertThat(migration().getMessage()).isEqualTo("waiting for a majority");
+        assertThat(migration().getMessage()).isEqualTo("waiting for a majority: node n003 does not respond");
     }
 
     @Test
@@ -276,6 +276,8 @@ class ReplicaServiceTest {
                         + " or its log has an error");
 
         nodes.replicas.clear();
+        group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(LogIndex.ZERO, true, false, false, false)));
+        assertThat(migration().getMessage()).isEqualTo("node n004 is connected, but its replica has not responded");
         group(
                 N1,
                 three.withLearner(N4),

@@ -96,11 +96,11 @@ class PeerCodecTest {
 
     private static Heartbeat reaching(int first, int end) {
         var nodes = IntStream.range(first, end).mapToObj(i -> new NodeId("node-" + i));
-        return new Heartbeat(true, true, false, nodes.collect(Collectors.toSet()), Optional.empty(), 1);
+        return new Heartbeat(true, true, false, nodes.collect(Collectors.toSet()), Optional.empty(), 1, false);
     }
 
     private static void assertAnnouncedAsRejoining(Fault fault) throws IOException {
-        var said = new Heartbeat(true, true, false, Set.of(N1), Optional.of(fault), 1);
+        var said = new Heartbeat(true, true, false, Set.of(N1), Optional.of(fault), 1, true);
         byte[] bytes = PeerCodec.encode(said, null);
         assertThat(PeerCodec.decodeHeartbeat(bytes, null)).isEqualTo(said);
         assertThat(PeerHeartbeat.parseFrom(bytes).getFaultKind()).isEqualTo("REJOINING");

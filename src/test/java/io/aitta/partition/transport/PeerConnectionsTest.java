@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import static io.aitta.partition.replica.Statuses.N1;
 import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.aitta.Await;
@@ -37,6 +38,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,6 +52,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -159,6 +162,30 @@ class PeerConnectionsTest {
         one.send(message(1));
         assertThat(next()).isEqualTo(message(1));
         assertThat(lost).isEmpty();
+    }
+
+    @Test
+    void aJoiningNodeThatDoesNotKnowItsPeersYetDoesNotCountAsExited() throws Exception {
+        var one = open(N1, 1);
+        var two = open(N2, 2);
+        var rejections = new AtomicInteger();
+        two.connections().onRejected(greeting -> rejections.incrementAndGet());
+        one.sees(one.member(), two.member());
+        Await.until("n2 has rejected n1 twice", Duration.ofSeconds(20), () -> rejections.get() >= 2);
+        assertThat(one.health().hasExited(N2, 2)).isFalse();
+    }
+
+    @Test
+    @Tag("slow")
+    void aStarvedNodeWaitsLongerForASilentPeer() throws Exception {
+        var one = open(N1, 1);
+        while (!one.health().isStarved(N1)) {
+            one.health().delayed(Duration.ofSeconds(1).toNanos());
+        }
+        try (var silent = new Socket(HOST, one.connections().port())) {
+            silent.setSoTimeout(PeerConnections.SILENCE_MILLIS + 700);
+            assertThatThrownBy(() -> silent.getInputStream().read()).isInstanceOf(SocketTimeoutException.class);
+        }
     }
 
     @Test
@@ -389,7 +416,7 @@ class PeerConnectionsTest {
         writeFrame(out, 1, greeting.build().toByteArray());
         writeFrame(out, 0, new byte[0]);
         var fault = Optional.of(new Fault(Fault.Kind.DISK_SLOW, "slow"));
-        writeFrame(out, 2, PeerCodec.encode(new Heartbeat(true, true, false, Set.of(N1, N2), fault, 3), null));
+        writeFrame(out, 2, PeerCodec.encode(new Heartbeat(true, true, false, Set.of(N1, N2), fault, 3, false), null));
         writeFrame(out, 3, PeerCodec.encode(message(1)));
         return bytes.toByteArray();
     }
@@ -422,6 +449,9 @@ class PeerConnectionsTest {
     }
 
     private static void awaitRejected(End one) throws InterruptedException {
+        // A closed connection counts as an exit only if the process was heard before.
+        one.health().heard(N2, 2, new Heartbeat(false, false, false, Set.of(), Optional.empty(), 1, false));
+        one.health().lost(N2);
         Await.until("n2 has closed a connection", Duration.ofSeconds(10), () -> one.health()
                 .hasExited(N2, 2));
     }

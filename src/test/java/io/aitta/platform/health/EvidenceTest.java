@@ -53,6 +53,6 @@ class EvidenceTest {
     }
 
     private static Peer peer(boolean excludesYou, Set<NodeId> reachable) {
-        return new Peer(1, new Heartbeat(true, true, excludesYou, reachable, Optional.empty(), 1));
+        return new Peer(1, new Heartbeat(true, true, excludesYou, reachable, Optional.empty(), 1, false));
     }
 }

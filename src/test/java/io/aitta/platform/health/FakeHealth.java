@@ -15,6 +15,7 @@ import java.util.function.Predicate;
 public class FakeHealth implements ClusterHealth {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     public final Map<NodeId, Fault> faults = new ConcurrentHashMap<>();
+    public final Set<NodeId> starved = ConcurrentHashMap.newKeySet();
     private final List<Member> members = new CopyOnWriteArrayList<>();
     private final Set<NodeId> alwaysConnected = ConcurrentHashMap.newKeySet();
 
@@ -54,6 +55,11 @@ public class FakeHealth implements ClusterHealth {
     public FakeHealth without(String address) {
         members.removeIf(member -> member.address().equals(address));
         return this;
+    }
+
+    @Override
+    public boolean isStarved(NodeId node) {
+        return starved.contains(node);
     }
 
     public static String addressOf(String node) {

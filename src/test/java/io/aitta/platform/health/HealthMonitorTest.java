@@ -37,6 +37,7 @@ class HealthMonitorTest {
         Optional<Fault> disk = Optional.empty();
         int fsyncMillis = 1;
         boolean hasJoined = true;
+        int delayMillis;
 
         Node(int number) {
             this.number = number;
@@ -274,6 +275,44 @@ class HealthMonitorTest {
         assertThat(n1.reconnects).hasSize(2);
     }
 
+    @Test
+    void theSymptomsOfAStarvedNodeAreNoFaultsUntilItHasRecovered() {
+        n1.delayMillis = 300;
+        pass(2);
+        n1.fsyncMillis = 400;
+        cut(n1, clusterCut);
+        pass(60);
+        assertThat(nodes).allMatch(node -> node.health.isStarved(n1.id) && node.health.isAnyStarved());
+        nodes.forEach(
+                node -> assertThat(nodes).allMatch(other -> node.faultOf(other).isEmpty()));
+
+        n1.delayMillis = 10;
+        pass(12);
+        assertThat(nodes).noneMatch(node -> node.health.isAnyStarved());
+        assertThat(n2.faultOf(n1)).contains(Kind.ISOLATED);
+    }
+
+    @Test
+    void onePauseIsNotStarvation() {
+        n1.health.delayed(Duration.ofMinutes(1).toNanos());
+        assertThat(n1.health.isStarved(n1.id)).isFalse();
+    }
+
+    @Test
+    void pekkoWaitsLongerOnlyOnASlowLinkToAProcessThatWasNotKilled() {
+        n1.delayMillis = 300;
+        pass(3);
+        String first = FakeHealth.addressOf("n1");
+        String third = FakeHealth.addressOf("n3");
+        assertThat(n2.health.gracePeriodOf(third)).isZero();
+        assertThat(n1.health.gracePeriodOf(third)).hasSeconds(60);
+        assertThat(n2.health.gracePeriodOf(first)).hasSeconds(60);
+        n2.health.lost(n1.id);
+        assertThat(n2.health.gracePeriodOf(first)).hasSeconds(10);
+        n3.health.connectionClosed(n1.id);
+        assertThat(n3.health.gracePeriodOf(first)).isZero();
+    }
+
     private void cut(Node node, Set<Set<Node>> links) {
         nodes.stream().filter(other -> other != node).forEach(other -> links.add(Set.of(node, other)));
     }
@@ -297,6 +336,7 @@ class HealthMonitorTest {
                 node.health.heard(other.id, other.number, other.health.heartbeatFor(node.id));
             }
         }
+        node.health.delayed(Duration.ofMillis(node.delayMillis).toNanos());
         node.health.tick();
     }
 }

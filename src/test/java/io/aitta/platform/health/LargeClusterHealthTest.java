@@ -53,7 +53,8 @@ class LargeClusterHealthTest {
 
     /** The first {@code senders} nodes say that they reach the first {@code reached} ones. */
     private void hearFrom(int senders, int reached) {
-        var heartbeat = new Heartbeat(true, true, false, Set.copyOf(NODES.subList(0, reached)), Optional.empty(), 1);
+        var heartbeat =
+                new Heartbeat(true, true, false, Set.copyOf(NODES.subList(0, reached)), Optional.empty(), 1, false);
         IntStream.range(1, senders).forEach(i -> health.heard(NODES.get(i), i, heartbeat));
     }
 }

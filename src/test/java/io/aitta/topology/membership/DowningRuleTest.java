@@ -10,6 +10,7 @@ import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.DowningRule.Liveness;
+import io.aitta.topology.membership.DowningRule.Suspicion;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,24 +24,40 @@ class DowningRuleTest {
 
     @Test
     void aSilentMemberStaysUntilSomethingWaitsForItOrItHasBeenAwayForLong() {
-        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 119_000, false, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.SILENT, 119_000, false), false, TWO_MINUTES))
                 .isEmpty();
-        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 120_000, false, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.SILENT, 120_000, false), false, TWO_MINUTES))
                 .contains("it has been unreachable for 120 s");
-        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 2_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.SILENT, 2_000, false), true, TWO_MINUTES))
                 .isEmpty();
-        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 3_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.SILENT, 3_000, false), true, TWO_MINUTES))
                 .isPresent();
     }
 
     @Test
     void anExitedMemberIsRemovedSoonAndAMemberWhoseReplicasRespondOnlyLater() {
-        assertThat(DowningRule.reasonToRemove(Liveness.EXITED, 1_000, false, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.EXITED, 1_000, false), false, TWO_MINUTES))
                 .contains("its process has exited");
-        assertThat(DowningRule.reasonToRemove(Liveness.ALIVE, 14_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.ALIVE, 14_000, false), true, TWO_MINUTES))
                 .isEmpty();
-        assertThat(DowningRule.reasonToRemove(Liveness.ALIVE, 15_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(after(Liveness.ALIVE, 15_000, false), true, TWO_MINUTES))
                 .isPresent();
+    }
+
+    @Test
+    void underStarvationAMemberThatIsHeardStaysAndASilentOneStaysLonger() {
+        assertThat(DowningRule.reasonToRemove(after(Liveness.ALIVE, 3_600_000, true), true, TWO_MINUTES))
+                .isEmpty();
+        assertThat(DowningRule.reasonToRemove(after(Liveness.SILENT, 14_000, true), true, TWO_MINUTES))
+                .isEmpty();
+        assertThat(DowningRule.reasonToRemove(after(Liveness.SILENT, 15_000, true), true, TWO_MINUTES))
+                .isPresent();
+    }
+
+    @Test
+    void oneClosedConnectionDoesNotProveThatAProcessHasExited() {
+        var suspicion = after(Liveness.SILENT, 10_000, false).after(250, Liveness.EXITED, false);
+        assertThat(DowningRule.reasonToRemove(suspicion, false, TWO_MINUTES)).isEmpty();
     }
 
     @Test
@@ -85,6 +102,10 @@ class DowningRuleTest {
     void neitherHalfContinuesIfBothHaveAsManyVotersOfMeta() {
         assertThat(survives(topology(2, "n1", "n2"), "n1")).isFalse();
         assertThat(survives(topology(2, "n1", "n2"), "n2")).isFalse();
+    }
+
+    private static Suspicion after(Liveness sign, long millis, boolean isStarved) {
+        return Suspicion.of(sign).after(millis, sign, isStarved);
     }
 
     /** All nodes of the topology are members. */

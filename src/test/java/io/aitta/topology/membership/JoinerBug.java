@@ -10,6 +10,7 @@ enum JoinerBug {
     PARTS_DO_NOT_MERGE,
     FORMER_NODES_DO_NOT_STOP,
     SURVIVORS_GET_NO_TOPOLOGY,
+    STARVED_NODES_JUDGE,
 
     // Against the first promise.
     /** As in release 0.2.0, only the majority of {@code _meta} decides whether a failover is needed. */

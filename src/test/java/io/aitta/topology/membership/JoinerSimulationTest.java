@@ -46,6 +46,12 @@ class JoinerSimulationTest {
     }
 
     @Test
+    @Simulator(minSeeds = 12)
+    void starvedNodesFormOneClusterAndRemoveNoMember() {
+        Seeds.each(2, this::starvation);
+    }
+
+    @Test
     void aMajorityJoinsAFirstNodeThatRespondsLate() {
         begin(1);
         var first = start("a");
@@ -91,6 +97,7 @@ class JoinerSimulationTest {
         "PARTS_DO_NOT_MERGE, 3",
         "FORMER_NODES_DO_NOT_STOP, 1",
         "SURVIVORS_GET_NO_TOPOLOGY, 1",
+        "STARVED_NODES_JUDGE, 1",
         "ONLY_META_COUNTS, 35",
         "ONLY_MEMBERS_REPORT, 17",
         "FENCED_NODES_COUNT_AS_VOTING, 43",
@@ -105,6 +112,7 @@ class JoinerSimulationTest {
                     case PARTS_DO_NOT_MERGE -> this::restartsPartitionsAndAWipedDisk;
                     case FORMER_NODES_DO_NOT_STOP -> this::forcedRecovery;
                     case SURVIVORS_GET_NO_TOPOLOGY -> this::missedFailover;
+                    case STARVED_NODES_JUDGE -> this::starvation;
                     default -> seed -> new RegionScenario(seed, bug).run();
                 };
         Seeds.find(bug, knownSeed, SEEDS_FOR_A_BUG, scenario);
@@ -134,6 +142,25 @@ class JoinerSimulationTest {
             world.runFor(random.nextInt(2_000) * MILLI);
         }
         assertOneClusterOf(runs);
+    }
+
+    /** The nodes are new, so that none may begin without votes. A round trip takes 2.4 to 8 s. */
+    private void starvation(long seed) {
+        begin(seed);
+        world.machines.values().forEach(world::wipe);
+        world.cpuDelay = (120 + random.nextInt(280)) * MILLI;
+        var runs = NODES.stream().map(this::start).toList();
+        world.runFor(90 * SECOND);
+        assertThat(runs).allMatch(run -> run.isUp && run.members.size() == NODES.size());
+
+        for (int i = 0; i < 3; i++) {
+            long time = random.nextInt(60_000) * MILLI;
+            anyMachine().run.suspectedUntil = world.now() + time;
+            world.runFor(time + SECOND);
+        }
+        world.cpuDelay = 0;
+        world.runFor(30 * SECOND);
+        assertThat(runs).allMatch(run -> run.isAlive() && run.members.size() == NODES.size());
     }
 
     private JoinerWorld.Run start(String name) {

@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
 final class JoinerWorld extends World<Random> {
     static final String FIRST_CLUSTER = "old";
 
-    private static final long STEP = 500 * MILLI;
+    static final long STEP = 500 * MILLI;
 
     enum Start {
         NORMAL,
@@ -54,8 +54,8 @@ final class JoinerWorld extends World<Random> {
         final IncomingCalls calls;
         /** The partitions that it leads, each with whether its last membership or term is committed. */
         final Map<PartitionId, Boolean> leads = new TreeMap<>();
-        /** Since when each of its unreachable members has been so. */
-        final Map<Run, Long> lostSince = new HashMap<>();
+        /** Its unreachable members. */
+        final Map<Run, DowningRule.Suspicion> suspicions = new HashMap<>();
 
         long endedAt = Long.MAX_VALUE;
         String cluster;
@@ -82,6 +82,10 @@ final class JoinerWorld extends World<Random> {
         long pausedUntil;
         /** How much longer than usual Pekko takes to begin or join a cluster. */
         long pekkoDelay;
+
+        final Starvation starvation = new Starvation();
+        /** Until this time, Pekko's failure detectors consider the process unreachable, although it runs. */
+        long suspectedUntil;
 
         Run(Machine machine, Start start) {
             this.machine = machine;
@@ -112,7 +116,9 @@ final class JoinerWorld extends World<Random> {
                     : new Members(
                             true,
                             addresses(members),
-                            addresses(List.copyOf(lostSince.keySet())),
+                            addresses(suspicions.keySet().stream()
+                                    .filter(other -> !reaches(this, other))
+                                    .toList()),
                             PekkoModel.nodesOf(members),
                             addressOf(members.get(0).machine.name));
             boolean hasLeft = isRemoved || machine.successor != null;
@@ -140,6 +146,9 @@ final class JoinerWorld extends World<Random> {
     final FencePromise promise = new FencePromise();
 
     private final Links<Machine> links = new Links<>(time);
+
+    /** How long a thread waits for a CPU, on all machines. A message passes ten threads. */
+    long cpuDelay;
 
     private int clusters;
 
@@ -322,6 +331,9 @@ final class JoinerWorld extends World<Random> {
 
     private void step(Run run) {
         after(STEP, run, () -> step(run));
+        // A node observes its delay twice in a step.
+        run.starvation.observe(cpuDelay);
+        run.starvation.observe(cpuDelay);
         if (run.members.isEmpty()) {
             run.accompaniedAt = now();
             return;
@@ -379,7 +391,8 @@ final class JoinerWorld extends World<Random> {
     void send(Run from, String address, Consumer<Run> delivery) {
         var to = at(address).run;
         if (to != null && areLinked(from.machine, to.machine)) {
-            links.sendInOrder(from.machine, to.machine, delay(), () -> handle(to, () -> delivery.accept(to)));
+            links.sendInOrder(
+                    from.machine, to.machine, delay() + 10 * cpuDelay, () -> handle(to, () -> delivery.accept(to)));
         }
     }
 

@@ -5,6 +5,7 @@ import static io.aitta.sim.World.MILLI;
 import io.aitta.common.NodeId;
 import io.aitta.topology.Regions;
 import io.aitta.topology.membership.DowningRule.Liveness;
+import io.aitta.topology.membership.DowningRule.Suspicion;
 import io.aitta.topology.membership.JoinerWorld.Run;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -47,8 +48,8 @@ record PekkoModel(JoinerWorld world) {
         var reached = reachedBy(run);
         var lost =
                 run.members.stream().filter(other -> !reached.contains(other)).toList();
-        run.lostSince.keySet().retainAll(lost);
-        lost.forEach(other -> run.lostSince.putIfAbsent(other, world.now()));
+        run.suspicions.keySet().retainAll(lost);
+        lost.forEach(other -> suspect(run, other));
         if (lost.stream().allMatch(other -> other.isSuperseded || isDowned(other, run, reached))) {
             var remaining = lost.isEmpty() ? run.members : new ArrayList<>(reached);
             reached.forEach(member -> {
@@ -69,21 +70,27 @@ record PekkoModel(JoinerWorld world) {
     List<Run> reachedBy(Run run) {
         return run.members.stream()
                 .filter(other -> world.reaches(run, other) && other.members == run.members)
+                .filter(other -> other == run || world.now() >= Math.max(run.suspectedUntil, other.suspectedUntil))
                 .toList();
+    }
+
+    private void suspect(Run run, Run lost) {
+        var sign = !world.areLinked(run.machine, lost.machine)
+                ? Liveness.SILENT
+                : lost.isAlive() ? Liveness.ALIVE : Liveness.EXITED;
+        boolean isStarved = run.starvation.isStarved() && world.bug != JoinerBug.STARVED_NODES_JUDGE;
+        run.suspicions.merge(
+                lost, Suspicion.of(sign), (before, first) -> before.after(JoinerWorld.STEP / MILLI, sign, isStarved));
     }
 
     private boolean isDowned(Run lost, Run run, List<Run> reached) {
         var here = new HashSet<>(nodesOf(reached));
         world.runs().stream().filter(other -> hasLink(run, other)).forEach(other -> here.add(other.machine.id));
         var full = nodesOf(run.members.stream().filter(member -> member.isUp).toList());
-        var sign = !world.areLinked(run.machine, lost.machine)
-                ? Liveness.SILENT
-                : lost.isAlive() ? Liveness.ALIVE : Liveness.EXITED;
         boolean isBlocking = reached.stream().anyMatch(member -> !member.isUp) || !reached.contains(run.members.get(0));
-        long millis = (world.now() - run.lostSince.get(lost)) / MILLI;
         return run.isUp
                 && DowningRule.hasQuorum(here, full, run.machine.topology)
-                && DowningRule.reasonToRemove(sign, millis, isBlocking, REMOVE_AFTER_MILLIS)
+                && DowningRule.reasonToRemove(run.suspicions.get(lost), isBlocking, REMOVE_AFTER_MILLIS)
                         .isPresent();
     }
 

@@ -4,6 +4,7 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_ZONE;
 import static io.aitta.topology.reconciler.Groups.TERM;
 import static io.aitta.topology.reconciler.Groups.group;
@@ -31,6 +32,7 @@ import io.aitta.topology.reconciler.MoveSteps.Next;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -132,11 +134,25 @@ class MoveStepsTest {
         }
 
         @Test
-        void anUnreachableReplicaIsRemovedAtOnceIfThereIsAMajorityOnlyWithoutIt() {
-            assertThat(next(
-                            REPLACE,
-                            group(P, "n1", "n2", "n3", "n4").primary("n2").unreachable("n1", "n4")))
+        void oneOfTwoUnreachableVotersIsRemovedOnlyWhenItsNodeIsLost() {
+            var twoAway = group(P, "n1", "n2", "n3", "n4").primary("n2").unreachable("n1", "n4");
+            assertThat(next(REPLACE, twoAway)).isEqualTo(MoveSteps.NO_SPARE_COPY);
+            assertThat(next(REPLACE.cancelled(), twoAway)).isEqualTo(MoveSteps.NO_SPARE_COPY);
+            assertThat(MoveSteps.next(REPLACE, twoAway.report(), Set.of(id("n1"))))
                     .isEqualTo(remove("n2", "n1"));
+            assertThat(MoveSteps.next(REPLACE.cancelled(), twoAway.report(), Set.of(id("n4"))))
+                    .isEqualTo(remove("n2", "n4"));
+            assertThat(next(move(some("n4"), some("n1"), Role.VOTER, MOVE_CAUSE_REPAIR), twoAway))
+                    .isEqualTo(remove("n2", "n1"));
+        }
+
+        @Test
+        void aWorkingVoterStaysWhileAnotherIsAwayEvenIfItsNodeWasLost() {
+            var oneAway = group(P, "n1", "n2", "n3", "n4").primary("n2").unreachable("n3");
+            var repair = move(some("n4"), some("n1"), Role.VOTER, MOVE_CAUSE_REPAIR);
+            assertThat(List.of(REPLACE, REPLACE.cancelled(), repair))
+                    .allSatisfy(move -> assertThat(MoveSteps.obstacle(move, oneAway.report()))
+                            .contains("waiting for the remaining replicas: node n3 does not respond"));
         }
 
         @Test

@@ -398,6 +398,43 @@ class ReconcilerTest {
     }
 
     @Test
+    void aMoveToANodeThatIsUpButStartsNoReplicaIsCancelledWithAReason() {
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
+        report(group(id(0), "n1", "n2", "n3").learners("n4").lagging("n4").reconnected("n4"));
+        decide();
+        now += 180 * S;
+        assertThat(decide().writes()).isEmpty();
+        now += 1;
+        assertThat(decide().writes()).containsExactly(new AbortMove(1));
+        cancel(1);
+        report(group(id(0), "n1", "n2", "n3"));
+        String why = "no progress for 180 s: node n4 is connected, but its replica has not responded";
+        assertThat(decide().writes()).containsExactly(new EndMoves(List.of(new MoveEnd(1, Outcome.FAILED, why)), 42));
+    }
+
+    @Test
+    void aMoveThatWaitsTooLongForAnotherVoterEndsAndKeepsAllCopies() {
+        begin(List.of(replace(0, "n2", "n4", MOVE_CAUSE_DRAIN)));
+        promote(0, "n4");
+        report(group(id(0), "n1", "n2", "n3", "n4").reconnected("n3"));
+        assertThat(decide().commands()).isEmpty();
+        now += 181 * S;
+        String why = "no progress for 180 s: waiting for the remaining replicas: node n3 is connected, but its replica"
+                + " has not responded";
+        assertThat(decide().writes())
+                .containsExactly(new EndMoves(List.of(new MoveEnd(1, Outcome.FAILED, why, true)), 42));
+    }
+
+    @Test
+    void aSnapshotMayTakeHours() {
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
+        report(copyingToN4(0));
+        decide();
+        now += 36_000 * S;
+        assertThat(decide().writes()).isEmpty();
+    }
+
+    @Test
     void aMoveFinishesOnlyTogetherWithAReportOfItsTerm() {
         begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         var bootstrapped = PartitionInfo.bootstrapped(id(0), ids("n1", "n2", "n3"));

@@ -3,6 +3,7 @@ package io.aitta.partition.replica.flow;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.health.Fault;
+import io.aitta.topology.membership.Starvation;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -84,8 +86,14 @@ public final class StallDetector {
      *
      * @param journalBusyNanos how long the journal has worked on its current group of writes; must not block
      * @param limit a task that takes longer than this is a stall
+     * @param isStarved whether this node lacks CPU time, so that a task may be waiting for a CPU instead of the disk
      */
-    public void start(NodeId self, ActorSystem<?> system, LongSupplier journalBusyNanos, Duration limit) {
+    public void start(
+            NodeId self,
+            ActorSystem<?> system,
+            LongSupplier journalBusyNanos,
+            Duration limit,
+            BooleanSupplier isStarved) {
         var interval = limit.dividedBy(CHECKS_PER_LIMIT);
         system.scheduler()
                 .scheduleWithFixedDelay(
@@ -93,7 +101,8 @@ public final class StallDetector {
                         interval,
                         () -> {
                             checkReplicas(self, interval);
-                            publish(find(self, journalBusyNanos.getAsLong(), limit));
+                            var allowed = limit.multipliedBy(isStarved.getAsBoolean() ? Starvation.SLOWDOWN : 1);
+                            publish(find(self, journalBusyNanos.getAsLong(), allowed));
                         },
                         system.executionContext());
     }

@@ -18,6 +18,7 @@ import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
+import org.apache.pekko.cluster.typed.Cluster;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,8 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
     @GuardedBy("this")
     private @Nullable ActorRef<ShardingEnvelope<Replica.Command>> region;
 
+    private volatile boolean hasShard;
+
     public ReplicaEntities(ActorSystem<?> system, NodeId self, ClusterHealth health) {
         this.system = system;
         this.self = self;
@@ -61,6 +64,24 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
         }
     }
 
+    /**
+     * Whether the shard coordinator has given this node its shard, without which no replica can start. A shard never
+     * moves, so the result stays true.
+     */
+    public boolean hasShard() {
+        return hasShard;
+    }
+
+    /**
+     * Requests the shard unless this node has it, also if the node holds no replica yet. Only a message does that, and the
+     * message may be lost. So a member must call this repeatedly.
+     */
+    public void requestShard() {
+        if (!hasShard) {
+            tell(PartitionId.META, Replica.Signal.WAKE);
+        }
+    }
+
     @Override
     public void start(ReplicaHost.EntityFactory factory) {
         var sharding = ClusterSharding.get(system);
@@ -71,13 +92,15 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
                         throw new IllegalStateException(
                                 "replica " + entity.getEntityId() + " was sent to node " + self);
                     }
+                    hasShard = true;
                     var partition = PartitionId.parse(entity.getEntityId().substring(separator + 1));
                     Consumer<ActorRef<Replica.Command>> passivate =
                             actor -> entity.getShard().tell(new ClusterSharding.Passivate<>(actor));
                     return factory.create(partition, passivate);
                 })
                 .withMessageExtractor(new Extractor())
-                .withAllocationStrategy(new OwnNodeAllocation(system, health))
+                .withAllocationStrategy(
+                        new OwnNodeAllocation(Cluster.get(system).selfMember().address(), health))
                 .withSettings(ClusterShardingSettings.create(system))
                 .withStopMessage(Replica.Signal.STOP)
                 .withEntityProps(Props.empty().withDispatcherFromConfig(Replica.DISPATCHER))));

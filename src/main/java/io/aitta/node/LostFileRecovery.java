@@ -194,7 +194,7 @@ final class LostFileRecovery implements AutoCloseable {
             base.resources().corruption().report("the store", describe());
         } else if (isSingle) {
             String fault = message + ". It has the only copy of its data, which a stop may destroy. Run 'aitta backup"
-                    + " create NEW_DIR' now. Then start the node with an empty data directory, and run 'aitta restore NEW_DIR'";
+                    + " create NEW_DIR' now. Then start the node with an empty data directory, and run 'aitta restore NEW_DIR --with-users'";
             LOG.error("{}", fault);
             link.monitor().report(new Fault(Fault.Kind.CORRUPT, fault));
         } else if (!base.lifecycle().isStopping()) {

@@ -65,7 +65,8 @@ final class RebuildCheck {
             if (partition.getValue().equals(List.of(self))) {
                 return new Unsafe("it has the last copy of " + partition.getKey()
                         + ". Add a replica on another node, or export what can be read and drop the table. If only"
-                        + " old rows of the journal are corrupt, restarting the node discards them");
+                        + " old rows of the journal are corrupt, restarting the node discards them. If the journal is lost,"
+                        + " stop the node and run 'aitta backup salvage' (docs/operating/recovery.md)");
             }
         }
         var terms = new HashMap<PartitionId, Term>();

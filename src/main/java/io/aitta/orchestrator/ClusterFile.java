@@ -37,6 +37,7 @@ import org.slf4j.LoggerFactory;
 public final class ClusterFile implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ClusterFile.class);
     private static final int VERSION = 1;
+    private static final String TOPOLOGY = "topology.bin";
 
     private final Path dataDir;
     private final Path clusterFile;
@@ -51,7 +52,7 @@ public final class ClusterFile implements AutoCloseable {
     public ClusterFile(Path dataDir) {
         this.dataDir = dataDir;
         clusterFile = dataDir.resolve("cluster.bin");
-        topologyFile = dataDir.resolve("topology.bin");
+        topologyFile = dataDir.resolve(TOPOLOGY);
         oldAddressesFile = dataDir.resolve("old-addresses.bin");
         successorFile = dataDir.resolve("successor.bin");
     }
@@ -231,8 +232,10 @@ public final class ClusterFile implements AutoCloseable {
     }
 
     private static IllegalStateException corrupt(Path file, @Nullable String how) {
-        return new IllegalStateException(file + " is corrupt (" + how + "). Restore this file from a copy if you can. "
-                + DataDirectory.RECOVERY_ADVICE);
+        return new IllegalStateException(file + " is corrupt (" + how + "). "
+                + (file.endsWith(TOPOLOGY)
+                        ? "It is only a cache, which the node writes again"
+                        : DataDirectory.RECOVERY_ADVICE));
     }
 
     @GuardedBy("this")

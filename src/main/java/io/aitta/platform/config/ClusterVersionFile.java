@@ -56,8 +56,8 @@ public final class ClusterVersionFile {
         }
         String text = Files.readString(file, StandardCharsets.ISO_8859_1).strip();
         if (!text.matches("[1-9][0-9]{0,8}")) {
-            throw new ResourceUnavailableException(file + " is corrupt: it must contain the cluster version, which"
-                    + " 'aitta upgrade status' prints. Copy this file from another node of the cluster");
+            throw new ResourceUnavailableException(file + " is corrupt: it must contain the cluster version. Delete it:"
+                    + " the node then takes the version from its cached topology");
         }
         return OptionalInt.of(Integer.parseInt(text));
     }

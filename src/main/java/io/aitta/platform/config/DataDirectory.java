@@ -28,9 +28,11 @@ public final class DataDirectory implements AutoCloseable {
      * The advice that ends error messages about an unusable data directory. It must also be correct for a node that has
      * no peers.
      */
-    public static final String RECOVERY_ADVICE = "Restore the data directory as a whole from a copy, or keep it and"
-            + " start the node with an empty one. It then gets a table from other nodes only if"
-            + " they have replicas of it; any other table must come from a backup ('aitta restore'). If the store is intact, 'aitta backup salvage' makes one from it";
+    public static final String RECOVERY_ADVICE =
+            "Do not put back older copies of the node's files: acknowledged writes could be lost. Keep the"
+                    + " data directory (and aitta.journal.dir, if it is set), and start the node with an empty one. It then gets each table"
+                    + " that has replicas on other nodes. Any other table must come from a backup ('aitta restore'); if the store is intact,"
+                    + " 'aitta backup salvage' makes one from it. If other nodes have lost files too, first read docs/operating/recovery.md";
 
     /** The entries with data or token hashes. Releases up to 0.6.0 created them with the permissions of the umask. */
     private static final List<String> CONFIDENTIAL =
@@ -133,7 +135,7 @@ public final class DataDirectory implements AutoCloseable {
                 throw new ResourceUnavailableException(
                         "data directory " + directory + " holds the data of a node, but its identity, "
                                 + file
-                                + ", is missing. Restore this file from a copy if you can. " + RECOVERY_ADVICE);
+                                + ", is missing. " + RECOVERY_ADVICE);
             }
             return create(directory, wanted.orElseGet(DataDirectory::newNodeId));
         }
@@ -146,7 +148,6 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     private static NodeIdentity read(Path file) throws IOException {
-        String corrupt = "the identity of this data directory, " + file + ", is corrupt: ";
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
             int version = json.path("version").asInt();
@@ -157,14 +158,18 @@ public final class DataDirectory implements AutoCloseable {
             String incarnation = json.path("incarnation").asText();
             if (version < 1 || !incarnation.matches("[0-9a-f]{16}")) {
                 throw new ResourceUnavailableException(
-                        corrupt + "expected version, nodeId and incarnation, found " + json);
+                        corrupt(file, "expected version, nodeId and incarnation, found " + json));
             }
             return new NodeIdentity(new NodeId(json.path("nodeId").asText()), incarnation);
         } catch (JsonProcessingException failure) {
-            throw new ResourceUnavailableException(corrupt + failure.getOriginalMessage(), failure);
+            throw new ResourceUnavailableException(corrupt(file, failure.getOriginalMessage()), failure);
         } catch (IllegalArgumentException illegal) {
-            throw new ResourceUnavailableException(corrupt + illegal.getMessage(), illegal);
+            throw new ResourceUnavailableException(corrupt(file, Exceptions.messageOf(illegal)), illegal);
         }
+    }
+
+    private static String corrupt(Path file, String how) {
+        return "the identity of this data directory, " + file + ", is corrupt: " + how + ". " + RECOVERY_ADVICE;
     }
 
     private static NodeIdentity create(Path directory, NodeId nodeId) throws IOException {

@@ -125,6 +125,10 @@ final class Cli implements AutoCloseable {
                     "an argument holds bytes that are not UTF-8 text, and they would be lost; give such a value with"
                             + " --file or --hex");
         }
+        var misspelt = prompt ? Optional.<String>empty() : MisspeltVariables.problem(io.environment(), List.of(words));
+        if (misspelt.isPresent()) {
+            return fail(root, ExitStatus.BAD_INPUT, misspelt.get());
+        }
         try {
             return isForRedis(root, words) ? runRedis(root, words) : root.execute(words);
         } catch (ResultStream.Failure e) {

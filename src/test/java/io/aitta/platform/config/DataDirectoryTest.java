@@ -122,6 +122,7 @@ class DataDirectoryTest {
         Files.createDirectories(directory());
         Files.writeString(directory().resolve("node.json"), json);
         rejected(directory(), ANY, "node.json, is corrupt");
+        rejected(directory(), ANY, "Do not put back older copies of the node's files");
         assertThat(directory().resolve("node.json")).hasContent(json);
     }
 

@@ -211,7 +211,8 @@ class SegmentRecoveryTest {
     void aLogWithoutItsManifestOrItsDirectoryIsNotReplacedByAnEmptyOne() throws IOException {
         for (Path part : List.of(manifest, last.getParent())) {
             var elsewhere = Files.move(part, directory.resolve("elsewhere"));
-            assertThatThrownBy(this::open).hasMessageContainingAll(part + " is missing", "Restore the data directory");
+            assertThatThrownBy(this::open)
+                    .hasMessageContainingAll(part + " is missing", "start the node with an empty one");
             Files.move(elsewhere, part);
         }
     }
@@ -269,7 +270,7 @@ class SegmentRecoveryTest {
     private void assertCorrupt() {
         assertThatThrownBy(() -> open().close())
                 .isInstanceOf(JournalException.class)
-                .hasMessageContainingAll("is corrupt:", "Restore the data directory")
+                .hasMessageContainingAll("is corrupt:", "start the node with an empty one")
                 .matches(failure -> Corruption.evidenceIn(failure).isPresent());
     }
 }

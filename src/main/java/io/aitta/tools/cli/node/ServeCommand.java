@@ -28,7 +28,7 @@ import picocli.CommandLine.Option;
                     + "status is then 0. SIGHUP reloads its files; 'aitta config show' then lists the changes "
                     + "that need a restart.",
             "Options override the configuration file, which overrides the defaults. reference.conf "
-                    + "explains all settings. AITTA_JAVA_OPTS sets options for the Java VM, such as -Xmx2g.",
+                    + "explains all settings. AITTA_JAVA_OPTS sets options for the Java VM, such as -Xmx2g. A -Daitta.KEY=VALUE among them counts as -D.",
             "A new cluster bootstraps when all nodes in --seeds are running: give its first nodes the same "
                     + "list, in any order. A node without seeds bootstraps a cluster of its own. After a restart a node "
                     + "finds its cluster without seeds, and any majority of the nodes is enough for the cluster to "
@@ -179,7 +179,7 @@ public final class ServeCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ServeOptions options = options();
+        ServeOptions options = options().withSystemProperties(System.getProperties());
         if (stopWith != null) {
             stopWithProcess(stopWith);
         }

@@ -8,7 +8,6 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.EffectsOrBuilder;
 import io.aitta.proto.record.v1.RequestWindows;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
@@ -19,7 +18,7 @@ import java.util.function.LongSupplier;
  * for a whole period, whatever any wall clock shows. A new primary begins a new period. Not thread-safe.
  */
 final class RequestRetention {
-    private static final long PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(RequestRows.WINDOW_MILLIS);
+    private static final long PERIOD_NANOS = RequestRows.WINDOW_MILLIS * 1_000_000;
     private static final RequestWindows ALL =
             RequestWindows.newBuilder().setOldest(1).setNewest(SECOND_WINDOW).build();
 

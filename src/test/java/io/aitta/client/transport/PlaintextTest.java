@@ -9,16 +9,44 @@ import io.aitta.client.Endpoint;
 import io.aitta.common.Plaintext;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.tools.cli.command.Clients;
+import io.aitta.tools.cli.command.ConnectionSecurity;
 import io.aitta.tools.transfer.redis.RedisAddress;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Executors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The other machine is 0.0.0.0 wherever a call is made, so that no packet leaves this one even if the rule is broken. */
 class PlaintextTest {
+    /** 127.0.0.1 as one number. It counts as another machine, but even a broken rule reaches only the test's own port. */
+    private static final String ELSEWHERE = "2130706433";
+
+    @AutoClose
+    private final ServerSocketChannel listener =
+            ServerSocketChannel.open().bind(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0));
+
+    private final Endpoint elsewhere = new Endpoint(ELSEWHERE, listener.socket().getLocalPort());
+
+    PlaintextTest() throws IOException {}
+
+    @AfterEach
+    void nothingHasConnected() throws IOException {
+        listener.configureBlocking(false);
+        assertThat(listener.accept()).isNull();
+    }
+
     @Test
     void onlyLocalhostAndLoopbackAddressesAreLoopback() {
         assertThat(List.of("localhost", "LOCALHOST", "127.0.0.1", "127.8.9.1", "::1", "[::1]"))
@@ -57,11 +85,7 @@ class PlaintextTest {
         try (var transport =
                 new Transport(Credentials.NONE.withToken("s3cret"), pipelining, List.of(), threads, threads)) {
             var call = transport.call(
-                    new Endpoint("0.0.0.0", 1),
-                    KvGrpc.getGetMethod(),
-                    GetRequest.getDefaultInstance(),
-                    Duration.ofSeconds(30),
-                    true);
+                    elsewhere, KvGrpc.getGetMethod(), GetRequest.getDefaultInstance(), Duration.ofSeconds(30), true);
             assertThatThrownBy(call.toCompletableFuture()::join)
                     .hasCauseInstanceOf(AittaException.Unavailable.class)
                     .hasMessageContaining("without TLS");
@@ -71,8 +95,21 @@ class PlaintextTest {
     }
 
     @Test
+    void theCommandLineNeedsTlsOrConsentToo(@TempDir Path directory) throws IOException {
+        String file = Files.writeString(directory.resolve("token"), "s3cret").toString();
+        try (var clients = new Clients()) {
+            assertThatThrownBy(() ->
+                            clients.of(List.of(elsewhere), ConnectionSecurity.of(Map.of("AITTA_TOKEN_FILE", file))))
+                    .hasMessageContainingAll("--ca", "--allow-plaintext-credentials");
+            clients.of(
+                    List.of(elsewhere),
+                    ConnectionSecurity.of(Map.of("AITTA_TOKEN_FILE", file, Plaintext.VARIABLE, "true")));
+        }
+    }
+
+    @Test
     void aRedisPasswordFollowsTheSameRule() {
-        var address = RedisAddress.parse("redis://0.0.0.0:1", "s3cret", null);
+        var address = RedisAddress.parse("redis://" + elsewhere, "s3cret", null);
         assertThatThrownBy(() -> address.openSocket(null))
                 .hasMessageContainingAll("rediss://", "--allow-plaintext-credentials")
                 .hasMessageNotContaining("s3cret");

@@ -89,10 +89,12 @@ class WebIdentityTest {
     @Test
     void noTokenIsSentToAnotherMachineOverHttp() throws IOException {
         Files.writeString(tokenFile, "first");
+        // 127.0.0.1 as one number, which counts as another machine.
+        String elsewhere = "http://2130706433:" + server.getAddress().getPort();
         var variables = new HashMap<>(environment);
-        variables.put("AWS_ENDPOINT_URL_S3", "http://0.0.0.0:1");
+        variables.put("AWS_ENDPOINT_URL_S3", elsewhere);
         assertThatThrownBy(new S3Clients(variables)::create).hasMessageContainingAll("session token", "without TLS");
-        variables.put("AWS_ENDPOINT_URL_STS", "http://0.0.0.0:1");
+        variables.put("AWS_ENDPOINT_URL_STS", elsewhere);
         assertThatThrownBy(new S3Clients(variables)::create)
                 .hasMessageContainingAll("web identity token", "without TLS");
 

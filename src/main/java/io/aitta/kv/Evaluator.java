@@ -211,21 +211,24 @@ public final class Evaluator {
     }
 
     /**
-     * Like {@link #evaluate(List, long, long, int)}, but with the wall clock in Unix microseconds, the precision of
+     * Like {@link #evaluate(List, long, long, int)}, but with the time in Unix microseconds, the precision of
      * Redis's TIME.
+     *
+     * @param monotonicMillis the clock for the timeouts of lanes and locks
      */
-    public Result evaluateAtMicros(List<Request> requests, long nowMicros, long maxBytes, int maxOperations) {
+    public Result evaluateAtMicros(
+            List<Request> requests, long nowMicros, long monotonicMillis, long maxBytes, int maxOperations) {
         long nowMillis = LogClock.millisOf(nowMicros);
         if (!clock.stepsBackTo(nowMillis)) {
             clock.advanceToMicros(nowMicros);
         }
-        return evaluate(requests, nowMillis, maxBytes, maxOperations);
+        return evaluate(requests, nowMillis, monotonicMillis, new EntryBuilder.Capacity(maxBytes, maxOperations));
     }
 
     /**
      * Evaluates as many operations as fit into one log entry, which then becomes pending.
      *
-     * @param nowMillis the primary's wall clock, in Unix milliseconds
+     * @param nowMillis the primary's time, in Unix milliseconds. It also serves as the monotonic clock
      * @param maxBytes the target entry size. Only a single large operation, and a waiter that it serves, can exceed it
      *     significantly
      * @throws RowReader.Failure if the store cannot be read. The evaluator must then be discarded
@@ -233,9 +236,16 @@ public final class Evaluator {
      *     discarded
      */
     public Result evaluate(List<Request> requests, long nowMillis, long maxBytes, int maxOperations) {
+        return evaluate(requests, nowMillis, nowMillis, new EntryBuilder.Capacity(maxBytes, maxOperations));
+    }
+
+    private Result evaluate(
+            List<Request> requests, long nowMillis, long monotonicMillis, EntryBuilder.Capacity capacity) {
         advanceTime(nowMillis);
+        waiterService.advanceTo(monotonicMillis);
+        locks.advanceTo(monotonicMillis);
         sessions.evictUnused(clock.millis(), settings.timeLimit().clock().getAsLong());
-        var entry = beginEntry(new EntryBuilder.Capacity(maxBytes, maxOperations));
+        var entry = beginEntry(capacity);
         try {
             return fill(entry, requests);
         } catch (RuntimeException | Error failure) {
@@ -258,8 +268,6 @@ public final class Evaluator {
         } else {
             clock.advanceToMillis(nowMillis);
         }
-        waiterService.advanceTo(nowMillis);
-        locks.advanceTo(nowMillis);
     }
 
     /** False during a live import, which removes no key by its own time: see {@link LiveImportState}. */
@@ -406,8 +414,8 @@ public final class Evaluator {
      * Registers a lane's long poll for the results of its waiters. The response is in the {@link Result#deliveries} of
      * the first entry that has news for the lane: a result, a liveness check, or a changed waiter epoch.
      */
-    public void poll(Wait poll, long nowMillis) {
-        advanceTime(nowMillis);
+    public void poll(Wait poll, long monotonicMillis) {
+        waiterService.advanceTo(monotonicMillis);
         waiterService.poll(poll, tail.nextPosition());
     }
 

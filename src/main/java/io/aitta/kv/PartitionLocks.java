@@ -63,9 +63,9 @@ final class PartitionLocks {
     /** See {@link Evaluator#yieldLocks}. */
     private boolean isGapWanted;
 
-    private long wallClockMillis;
+    private long monotonicMillis;
 
-    /** The turn that has last yielded, and the wall clock when it first did. */
+    /** The turn that has last yielded, and the monotonic time when it first did. */
     private @Nullable TurnNumber yieldingTurn;
 
     private long yieldingSinceMillis;
@@ -87,7 +87,7 @@ final class PartitionLocks {
     }
 
     void advanceTo(long nowMillis) {
-        wallClockMillis = nowMillis;
+        monotonicMillis = nowMillis;
     }
 
     void wantGap(boolean isWanted) {
@@ -256,8 +256,8 @@ final class PartitionLocks {
         }
         if (!wanted.getTurn().equals(yieldingTurn)) {
             yieldingTurn = wanted.getTurn();
-            yieldingSinceMillis = wallClockMillis;
+            yieldingSinceMillis = monotonicMillis;
         }
-        return Math.abs(wallClockMillis - yieldingSinceMillis) < MAX_YIELD_MILLIS;
+        return Math.abs(monotonicMillis - yieldingSinceMillis) < MAX_YIELD_MILLIS;
     }
 }

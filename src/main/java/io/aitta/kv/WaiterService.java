@@ -61,11 +61,8 @@ final class WaiterService {
     private final String ownNode;
     private final Predicate<Waiters.Lane> isStale = this::isStale;
 
-    /**
-     * The primary's wall clock when it last evaluated or was polled, in Unix milliseconds. Unlike the {@link LogClock},
-     * it keeps advancing while the time in the log is ahead of the wall clock.
-     */
-    private long wallClockMillis;
+    /** The primary's monotonic clock when it last evaluated or was polled. */
+    private long monotonicMillis;
 
     /** @param ownNode the primary's own node, whose lanes are never asked whether they are alive */
     WaiterService(Waiters waiters, Mailboxes mailboxes, String ownNode) {
@@ -74,9 +71,9 @@ final class WaiterService {
         this.ownNode = ownNode;
     }
 
-    /** Sets the wall clock, and forgets the lanes that are gone. */
+    /** Sets the monotonic clock, and forgets the lanes that are gone. */
     void advanceTo(long nowMillis) {
-        wallClockMillis = nowMillis;
+        monotonicMillis = nowMillis;
         waiters.removeIf(lane -> nowMillis - lane.heardMillis > LANE_TIMEOUT_MILLIS);
     }
 
@@ -96,7 +93,7 @@ final class WaiterService {
     }
 
     private Verdict registerOrCancel(Operation operation, Wait wait, boolean mayDefer, EntryBuilder entry) {
-        var lane = waiters.heardFrom(wait, entry.position(), wallClockMillis);
+        var lane = waiters.heardFrom(wait, entry.position(), monotonicMillis);
         long since = wait.getSince() == 0 ? entry.position() : wait.getSince();
         var registered = lane.waiters.get(wait.getWaiter());
         if (registered != null && operation.hasWait() || hasResult(lane, wait)) {
@@ -312,7 +309,7 @@ final class WaiterService {
 
     /** Whether an element must not be popped for a lane before it has shown that its node is alive. */
     private boolean isStale(Waiters.Lane lane) {
-        return !lane.node.equals(ownNode) && Math.abs(wallClockMillis - lane.heardMillis) > Waiters.FRESH_MILLIS;
+        return !lane.node.equals(ownNode) && Math.abs(monotonicMillis - lane.heardMillis) > Waiters.FRESH_MILLIS;
     }
 
     /** Whether the key of the popped element could expire during a liveness check of the waiter's lane. */
@@ -381,7 +378,7 @@ final class WaiterService {
 
     /** @param epoch the waiter epoch to assign if this primary does not know the lane yet */
     void poll(Wait poll, long epoch) {
-        waiters.heardFrom(poll, epoch, wallClockMillis).polledEpoch = poll.getEpoch();
+        waiters.heardFrom(poll, epoch, monotonicMillis).polledEpoch = poll.getEpoch();
         waiters.resumeQueues();
     }
 

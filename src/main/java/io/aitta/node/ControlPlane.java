@@ -222,7 +222,13 @@ final class ControlPlane {
 
     private void startCorruptionRecovery() {
         var recovery = base.opened(new CorruptionRecovery(
-                self, base.directory().path(), replicas.unsure(), participation, link.placements(), data.agents()));
+                self,
+                base.directory().path(),
+                replicas.unsure(),
+                participation,
+                link.placements(),
+                data.agents(),
+                base.resources().clock()));
         recovery.start(
                 base.resources().corruption(),
                 fault -> monitor.report(new Fault(Fault.Kind.CORRUPT, "on node " + self + ", " + fault)),

@@ -8,6 +8,7 @@ import io.aitta.node.RebuildCheck.Verdict;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -53,8 +54,14 @@ final class CorruptionRecovery implements AutoCloseable {
     private final NodeId self;
     private final Path dataDir;
 
-    /** The previous rebuild of this data directory; empty if there was none. */
-    private final Optional<Rebuild> last;
+    private final NodeClock clock;
+    private final long startedNanos;
+
+    /**
+     * When this data directory was last rebuilt; empty unless that was within {@link #MIN_INTERVAL} before this start. The
+     * interval then begins again. Rebuilds are dated by the machine's own clock, because a node that starts has no other yet.
+     */
+    private final Optional<Instant> recent;
 
     private final Set<PartitionId> unsure;
     private final Participation participation;
@@ -76,10 +83,16 @@ final class CorruptionRecovery implements AutoCloseable {
             Set<PartitionId> unsure,
             Participation participation,
             Placements placements,
-            NodeAgentClient agents) {
+            NodeAgentClient agents,
+            NodeClock clock) {
         this.self = self;
         this.dataDir = dataDir;
-        this.last = Rebuild.lastIn(dataDir);
+        this.clock = clock;
+        this.startedNanos = clock.nanos();
+        var now = Instant.ofEpochMilli(clock.reading().wallMillis());
+        this.recent = Rebuild.lastIn(dataDir)
+                .map(Rebuild::decidedAt)
+                .filter(then -> Duration.between(then, now).abs().compareTo(MIN_INTERVAL) < 0);
         this.unsure = unsure;
         this.participation = participation;
         this.placements = placements;
@@ -105,7 +118,7 @@ final class CorruptionRecovery implements AutoCloseable {
         onFault.accept(cause);
         String reported = "";
         while (!closed) {
-            var obstacle = attempt(Instant.now());
+            var obstacle = attempt();
             if (obstacle.isEmpty()) {
                 restart.accept(cause + ", and its peers have intact copies of all its replicas");
                 return;
@@ -123,23 +136,21 @@ final class CorruptionRecovery implements AutoCloseable {
      *
      * @return what prevents the rebuild; empty if the decision is durable
      */
-    Optional<String> attempt(Instant now) {
+    Optional<String> attempt() {
         if (decided == null) {
-            var verdict = confirm(now);
+            var verdict = confirm();
             if (verdict instanceof Unsafe unsafe) {
                 return Optional.of(unsafe.reason());
             }
-            decided = new Rebuild(now, ((Safe) verdict).terms());
+            decided = new Rebuild(Instant.ofEpochMilli(clock.reading().wallMillis()), ((Safe) verdict).terms());
         }
         return save(decided);
     }
 
-    private Verdict confirm(Instant now) {
-        var recent = last.map(Rebuild::decidedAt)
-                .filter(then -> Duration.between(then, now).abs().compareTo(MIN_INTERVAL) < 0);
-        if (recent.isPresent()) {
-            return new Unsafe("it was already rebuilt at " + recent.get() + ", and waits until "
-                    + recent.get().plus(MIN_INTERVAL) + ". Its disk or memory may be failing: replace the node");
+    private Verdict confirm() {
+        if (recent.isPresent() && clock.nanos() - startedNanos < MIN_INTERVAL.toNanos()) {
+            return new Unsafe("it was already rebuilt at " + recent.get() + ", and waits until it has run for an hour."
+                    + " Its disk or memory may be failing: replace the node");
         }
         var verdict = askPeers();
         if (verdict instanceof Safe && !participation.isSuspended()) {

@@ -166,8 +166,10 @@ final class Node implements AutoCloseable {
     private static void followMembers(NodeBase base, ClusterLink link) {
         var clock = base.resources().clock();
         base.opened(link.view()
-                .subscribe(topology -> clock.setMembers(
-                        topology.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet()))));
+                .subscribe(topology -> clock.setMembers(topology.nodes().stream()
+                        .filter(node -> !node.isDeclaredLost())
+                        .map(NodeInfo::id)
+                        .collect(Collectors.toSet()))));
     }
 
     private static Supplier<ClusterFacts> followClusterFacts(NodeBase base, ClusterLink link) {

@@ -97,7 +97,8 @@ record NodeBase(
                 directory.path(),
                 () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
         String self = directory.identity().nodeId().value();
-        var security = lifecycle.opened(Security.open(settings));
+        var clock = new NodeClock();
+        var security = lifecycle.opened(Security.open(settings, clock::credentialMillis));
         var live = new LiveSettings(settings);
         var sections = Sections.read(live);
         live.follow(QuotaSettings::read, security.protection().quotas()::replace);
@@ -109,8 +110,7 @@ record NodeBase(
         var storage = lifecycle.opened(NodeStorage.open(live, directory, metrics.journal(), corruption));
         var coldReads =
                 new ColdReads(storage.store().diskLatency(), sections.replica().ioThreads());
-        var resources =
-                NodeResources.create(DataCommands.TABLE, new NodeClock(), new HeapBudget(), coldReads, corruption);
+        var resources = NodeResources.create(DataCommands.TABLE, clock, new HeapBudget(), coldReads, corruption);
         preparation.accept(storage);
         var startupState = new StartupState(
                 Optional.of(forced).filter(recovery -> recovery.isDue(storage)),

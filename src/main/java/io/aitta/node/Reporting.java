@@ -8,6 +8,7 @@ import io.aitta.platform.config.SettingsReport;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.NodeVitals;
 import java.time.Duration;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -64,7 +65,13 @@ record Reporting(
     }
 
     private NodeReport conditions() {
+        var clock = base.resources().clock();
+        var clocks = clock.reading();
         return NodeReport.newBuilder()
+                .setVitals(NodeVitals.newBuilder()
+                        .setClockErrorMillis(
+                                clocks.confirmedMillis() == 0 ? 0 : clocks.wallMillis() - clocks.confirmedMillis())
+                        .setTimeDoubtMillis(clock.doubtMillis()))
                 .setSecurity(base.filesReport())
                 .setAppliedEpoch(link.view().appliedEpoch().value())
                 .setMembership(membership())

@@ -347,7 +347,7 @@ final class ActiveOrchestrator extends Phase {
                 : RecentRequests.changeId();
         work = begun;
         hasResponded = false;
-        writer.begin(MetaStore.record(changed, changeId, System.currentTimeMillis()), changed.next());
+        writer.begin(MetaStore.record(changed, changeId, shared.nowMillis.getAsLong()), changed.next());
     }
 
     private Decision decide(Work begun) {
@@ -378,7 +378,7 @@ final class ActiveOrchestrator extends Phase {
                 ((Work.Admin) begun).waiting().change().command(),
                 shared.health.up(),
                 shared.settings.defaultReplicas(),
-                System.currentTimeMillis());
+                shared.nowMillis.getAsLong());
     }
 
     private void onRetry() {

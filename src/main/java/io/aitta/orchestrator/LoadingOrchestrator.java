@@ -189,7 +189,7 @@ final class LoadingOrchestrator extends Phase {
 
     private Behavior<OrchestratorMessage> writeFirst(Decision.Changed decision) {
         initial = decision.next();
-        var change = MetaStore.record(decision, RecentRequests.changeId(), System.currentTimeMillis());
+        var change = MetaStore.record(decision, RecentRequests.changeId(), shared.nowMillis.getAsLong());
         shared.pipeToSelf(shared.meta.begin(change, initial), OrchestratorMessage.WriteFinished::new);
         return this;
     }

@@ -21,6 +21,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -150,6 +151,9 @@ public final class Orchestrator {
         final OrchestratorSettings settings;
         final MetaStore meta;
         final SplitSeals splitSeals;
+        /** The cluster's time, in Unix milliseconds. */
+        final LongSupplier nowMillis;
+
         final TopologyView view;
         final NodeId self;
         final ClusterHealth health;
@@ -176,6 +180,7 @@ public final class Orchestrator {
             this.outlet = outlet;
             meta = metaStore(node, settings);
             splitSeals = new SplitSeals(node.splitVeto());
+            nowMillis = node.access()::nowMillis;
             view = node.view();
             self = node.info().id();
             health = node.health();

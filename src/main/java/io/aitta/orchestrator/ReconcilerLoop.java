@@ -258,7 +258,7 @@ final class ReconcilerLoop {
         reports.values().removeIf(report -> !up.contains(report.primary()));
         var shown = topology;
         var known = Map.copyOf(reports);
-        long wallMillis = System.currentTimeMillis();
+        long wallMillis = shared.nowMillis.getAsLong();
         context.pipeToSelf(
                 usage(up, now)
                         .thenApplyAsync(

@@ -211,8 +211,8 @@ class ChartTest {
         Files.copy(ca.authority(), dir.resolve("ca.crt"));
         Files.writeString(dir.resolve("tokens"), "admin " + Tokens.hashed(Tokens.create()) + " admin\n");
         var objects = render("");
-        try (var one = Security.open(settings(objects, 0));
-                var other = Security.open(settings(objects, 1))) {
+        try (var one = Security.open(settings(objects, 0), System::currentTimeMillis);
+                var other = Security.open(settings(objects, 1), System::currentTimeMillis)) {
             assertThat(one.isInsecure()).isFalse();
             var client = one.nodeTls().orElseThrow();
             var server = other.nodeTls().orElseThrow();

@@ -2,7 +2,9 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.RedisReply;
@@ -49,12 +51,29 @@ class LogClockTest {
     }
 
     @Test
+    void whileTheTimeIsInDoubtATimeToLiveCountsFromTheLatestTime() {
+        var evaluator = new EvaluatorBuilder(state, state.applied.build()).build();
+        evaluator.doubtTime(5_000);
+        var writes = List.of(
+                Commands.write("psetex", "redis", 100, ""),
+                Operations.set(ByteString.copyFromUtf8("grpc"), ByteString.EMPTY, 100, null),
+                Commands.write("set", "absolute", "", "PXAT", NOW_MILLIS + 100));
+
+        var effects = EffectsCodec.decode(
+                evaluator.evaluate(writes, NOW_MILLIS, SizeLimits.BATCH).entry());
+
+        assertThat(effects.getTimestampMillis()).isEqualTo(NOW_MILLIS);
+        assertThat(effects.getChangesList().stream().map(change -> change.getExpiresAtMillis() - NOW_MILLIS))
+                .containsExactly(5_100L, 5_100L, 100L);
+    }
+
+    @Test
     void timeHasTheMicrosecondsOfTheWallClock() {
         var evaluator = new EvaluatorBuilder(state, state.applied.build()).build();
         var request = List.of(new Evaluator.Request(null, List.of(Commands.write("time"))));
 
         var times = Stream.of(123, 456, 300, 1_789)
-                .map(wall -> evaluator.evaluateAtMicros(request, NOW_MILLIS * 1_000 + wall, SizeLimits.BATCH, 1))
+                .map(wall -> evaluator.evaluateAtMicros(request, NOW_MILLIS * 1_000 + wall, 0, SizeLimits.BATCH, 1))
                 .map(result -> state.parse(Outcome.parser(), result.outcomes().get(0)))
                 .map(outcome -> micros(outcome.getRedis()) - NOW_MILLIS * 1_000);
 

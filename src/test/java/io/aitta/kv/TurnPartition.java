@@ -201,7 +201,8 @@ final class TurnPartition {
     private void evaluate(Request request, Reply reply) {
         evaluator.rejectGrowth(Optional.of("the disk is full").filter(full -> world.time.nanos() < fullUntilNanos));
         evaluator.yieldLocks(dueSplit != null);
-        var result = evaluator.evaluateAtMicros(List.of(request), world.wallMicros(skewMillis), SizeLimits.BATCH, 100);
+        var result = evaluator.evaluateAtMicros(
+                List.of(request), world.wallMicros(skewMillis), world.wallMicros(0) / 1_000, SizeLimits.BATCH, 100);
         assertThat(result.bugs()).isEmpty();
         var outcomes = result.outcomes().stream()
                 .map(bytes -> primary.parse(Outcome.parser(), bytes))

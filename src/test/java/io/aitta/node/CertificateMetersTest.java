@@ -39,13 +39,17 @@ class CertificateMetersTest {
         install("n1.crt", old.certificate("n1"));
         install("n1.key", old.key("n1"));
 
-        try (var security = Security.open(TestSettings.with(Map.of(
-                "aitta.security.tls.certificate", old.certificate("n1").toString(),
-                "aitta.security.tls.key", old.key("n1").toString(),
-                "aitta.security.node-tls.certificate", dir.resolve("n1.crt").toString(),
-                "aitta.security.node-tls.key", dir.resolve("n1.key").toString(),
-                "aitta.security.node-tls.authorities", dir.resolve("ca.crt").toString(),
-                "aitta.security.reload-interval", "100ms")))) {
+        try (var security = Security.open(
+                TestSettings.with(Map.of(
+                        "aitta.security.tls.certificate", old.certificate("n1").toString(),
+                        "aitta.security.tls.key", old.key("n1").toString(),
+                        "aitta.security.node-tls.certificate",
+                                dir.resolve("n1.crt").toString(),
+                        "aitta.security.node-tls.key", dir.resolve("n1.key").toString(),
+                        "aitta.security.node-tls.authorities",
+                                dir.resolve("ca.crt").toString(),
+                        "aitta.security.reload-interval", "100ms")),
+                System::currentTimeMillis)) {
             new NodeMeters(registry, new NodeId("n1"), null).ofCertificates(security::certificates);
             assertCertificate("node-tls", day(4), true);
             assertCertificate("node-ca", day(5), true);

@@ -16,6 +16,7 @@ import io.aitta.partition.agent.TestReports;
 import io.aitta.partition.replica.FakePlacements;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Participation;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.Role;
@@ -55,6 +56,8 @@ class CorruptionRecoveryTest {
     private final Participation participation = new Participation(new LocalReplicas());
     private final Map<NodeId, NodeReport> peers = new HashMap<>();
     private Membership members = Membership.ofVoters(N1, N2, N3);
+    private Instant wall = NOW;
+    private long nanos;
     private boolean serving = true;
     private boolean settled = true;
     private boolean caughtUp = true;
@@ -146,7 +149,7 @@ class CorruptionRecoveryTest {
 
     @Test
     void theDecisionIsDurableAndTheReplicasStaySuspended() {
-        assertThat(recovery().attempt(NOW)).isEmpty();
+        assertThat(recovery().attempt()).isEmpty();
         assertThat(Rebuild.pendingIn(dataDir)).contains(new Rebuild(NOW, Map.of(PARTITION, TERM)));
         assertThat(participation.isSuspended()).isTrue();
     }
@@ -157,14 +160,14 @@ class CorruptionRecoveryTest {
         whileSuspended = () -> {
             throw new AssertionError("the replicas were suspended");
         };
-        assertThat(recovery().attempt(NOW)).isPresent();
+        assertThat(recovery().attempt()).isPresent();
         assertThat(participation.isSuspended()).isFalse();
     }
 
     @Test
     void anElectionJustBeforeTheSuspensionCancelsTheRebuild() {
         whileSuspended = () -> reports(N3, Role.ROLE_SECONDARY, 8, false);
-        assertThat(recovery().attempt(NOW)).isPresent();
+        assertThat(recovery().attempt()).isPresent();
         assertThat(Rebuild.pendingIn(dataDir)).isEmpty();
         assertThat(participation.isSuspended()).isFalse();
     }
@@ -173,7 +176,7 @@ class CorruptionRecoveryTest {
     void replicasWhoseDataCouldNotBeOpenedAreNeverResumed() {
         participation.suspend();
         peers.remove(N3);
-        assertThat(recovery().attempt(NOW)).isPresent();
+        assertThat(recovery().attempt()).isPresent();
         assertThat(participation.isSuspended()).isTrue();
     }
 
@@ -182,17 +185,17 @@ class CorruptionRecoveryTest {
     void aDecisionThatCouldNotBeSavedIsNotTakenBack() throws IOException {
         var inTheWay = Files.createDirectory(dataDir.resolve("rebuild.pending.new"));
         var recovery = recovery();
-        assertThat(recovery.attempt(NOW).orElseThrow()).contains("cannot write to " + dataDir);
+        assertThat(recovery.attempt().orElseThrow()).contains("cannot write to " + dataDir);
         assertThat(participation.isSuspended()).isTrue();
         Files.delete(inTheWay);
-        assertThat(recovery.attempt(NOW)).isEmpty();
+        assertThat(recovery.attempt()).isEmpty();
     }
 
     @Test
     void aNodeThatHasStoppedDecidesNothing() {
         var recovery = recovery();
         whileSuspended = recovery::close;
-        assertThat(recovery.attempt(NOW)).isPresent();
+        assertThat(recovery.attempt()).isPresent();
         assertThat(Rebuild.pendingIn(dataDir)).isEmpty();
     }
 
@@ -200,9 +203,13 @@ class CorruptionRecoveryTest {
     void aFailingDiskCausesNoRestartLoop() throws IOException {
         new Rebuild(NOW, Map.of()).savePending(dataDir);
         Rebuild.markApplied(dataDir);
-        assertThat(recovery().attempt(NOW.plusSeconds(60)).orElseThrow()).contains("already rebuilt at " + NOW);
-        assertThat(recovery().attempt(NOW.plus(CorruptionRecovery.MIN_INTERVAL)))
-                .isEmpty();
+        var recovery = recovery();
+        for (var step : List.of(Duration.ZERO, Duration.ofDays(1), Duration.ofDays(-1))) {
+            wall = NOW.plus(step);
+            assertThat(recovery.attempt().orElseThrow()).contains("already rebuilt at " + NOW);
+        }
+        nanos += CorruptionRecovery.MIN_INTERVAL.toNanos();
+        assertThat(recovery.attempt()).isEmpty();
     }
 
     private CorruptionRecovery recovery() {
@@ -225,7 +232,14 @@ class CorruptionRecoveryTest {
                 return CompletableFuture.completedFuture(response.get());
             }
         };
-        return new CorruptionRecovery(N1, dataDir, Set.of(), participation, new FakePlacements(), agents);
+        return new CorruptionRecovery(
+                N1,
+                dataDir,
+                Set.of(),
+                participation,
+                new FakePlacements(),
+                agents,
+                new NodeClock(() -> wall.toEpochMilli(), () -> nanos));
     }
 
     private Verdict verdict() {

@@ -183,4 +183,9 @@ final class FakeMeta extends UnaskedPartitions {
             default -> throw new IllegalArgumentException("not needed here: " + compare);
         };
     }
+
+    @Override
+    public long nowMillis() {
+        return System.currentTimeMillis();
+    }
 }

@@ -76,15 +76,15 @@ public record AdminServiceFactory(
         var tables = new TableService(commands, view, messages, live, limits, splitVeto);
         var nodes = new NodeService(commands, view, messages, live);
         var maintenance = new MaintenanceService(commands, view, live);
-        var users = new UserService(commands, view, health, access);
+        var users = new UserService(commands, view, health, access, partitions::nowMillis);
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);
         var topologyWatch = new TopologyWatch(messages, Call.PROGRESS_INTERVAL);
         var config = new SettingsService(commands, view, live, settings, access);
         var slowThreshold = settings.follow(now -> MetricsSettings.read(now).slowThreshold());
-        var info = new InfoService(view, messages, live, slowThreshold);
+        var info = new InfoService(view, messages, live, slowThreshold, partitions::nowMillis);
         var diskUsage = new DiskUsageService(view, messages, live);
-        var checks = new CheckService(view, messages, live, splits, planned);
+        var checks = new CheckService(view, messages, live, splits, planned, partitions::nowMillis);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
                 commands,

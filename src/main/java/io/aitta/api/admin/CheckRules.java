@@ -549,8 +549,26 @@ final class CheckRules {
         }
     }
 
-    /** Compares each clock with the median, so that one wrong clock does not make the others look wrong. */
     private void clocks() {
+        for (NodeVitals vitals : cluster.vitals()) {
+            long doubtMillis = vitals.getTimeDoubtMillis();
+            if (doubtMillis > 0) {
+                about(
+                        CHECK_VERDICT_DEGRADED,
+                        CHECK_KIND_CLOCK,
+                        vitals.getNode(),
+                        "knows the time only to within " + doubtMillis / 1_000
+                                + " s, so its keys expire up to that much too late. Set the wrong clock, and start the nodes"
+                                + " that are down");
+            }
+        }
+        if (cluster.vitals().stream()
+                .anyMatch(vitals -> Math.abs(vitals.getClockErrorMillis()) > MAX_CLOCK_DIFFERENCE_MILLIS)) {
+            cluster.vitals().forEach(vitals -> clock(vitals, vitals.getClockErrorMillis(), 0, "the cluster's time"));
+            return;
+        }
+        // No node distrusts its own clock. Compare with the median, so that one wrong clock does not make the others
+        // look wrong.
         var ahead = cluster.vitals().stream()
                 .map(NodeVitals::getClockAheadMillis)
                 .sorted()
@@ -560,18 +578,19 @@ final class CheckRules {
         }
         long median = ahead.get((ahead.size() - 1) / 2);
         for (NodeVitals vitals : cluster.vitals()) {
-            long difference = vitals.getClockAheadMillis() - median;
-            long minSkewMillis = Math.abs(difference) - vitals.getClockUncertaintyMillis();
-            if (minSkewMillis > MAX_CLOCK_DIFFERENCE_MILLIS) {
-                about(
-                        minSkewMillis > CRITICAL_CLOCK_DIFFERENCE_MILLIS
-                                ? CHECK_VERDICT_CRITICAL
-                                : CHECK_VERDICT_DEGRADED,
-                        CHECK_KIND_CLOCK,
-                        vitals.getNode(),
-                        "has a clock that is " + Math.abs(difference) + " ms "
-                                + (difference > 0 ? "ahead of" : "behind") + " the others'");
-            }
+            clock(vitals, vitals.getClockAheadMillis() - median, vitals.getClockUncertaintyMillis(), "the others'");
+        }
+    }
+
+    private void clock(NodeVitals vitals, long aheadMillis, long uncertaintyMillis, String reference) {
+        long minSkewMillis = Math.abs(aheadMillis) - uncertaintyMillis;
+        if (minSkewMillis > MAX_CLOCK_DIFFERENCE_MILLIS) {
+            about(
+                    minSkewMillis > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
+                    CHECK_KIND_CLOCK,
+                    vitals.getNode(),
+                    "has a clock that is " + Math.abs(aheadMillis) + " ms "
+                            + (aheadMillis > 0 ? "ahead of " : "behind ") + reference);
         }
     }
 

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -38,7 +39,8 @@ record CheckService(
         TopologySource messages,
         LiveStateCollector live,
         SplitPolicy.Settings splits,
-        Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
+        Supplier<CompletionStage<OrchestratorReply.Status>> planned,
+        LongSupplier nowMillis) {
     private static final int MAX_FINDINGS = 1_000;
     private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
 
@@ -89,7 +91,7 @@ record CheckService(
                                         .toList(),
                                 waiting,
                                 splits,
-                                System.currentTimeMillis()));
+                                nowMillis.getAsLong()));
     }
 
     private Map<NodeId, Fault> faults(Topology topology) {

@@ -32,6 +32,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -40,7 +41,11 @@ import java.util.function.Supplier;
  * @param slowThreshold requests that take at least this long count as slow
  */
 record InfoService(
-        TopologyView view, TopologySource messages, LiveStateCollector live, Supplier<Duration> slowThreshold) {
+        TopologyView view,
+        TopologySource messages,
+        LiveStateCollector live,
+        Supplier<Duration> slowThreshold,
+        LongSupplier nowMillis) {
     private static final int DEFAULT_SLOW_LIMIT = 100;
     private static final int DEFAULT_TOP_LIMIT = 10;
 
@@ -75,7 +80,7 @@ record InfoService(
                     var response = GetInfoResponse.newBuilder()
                             .setEpoch(topology.epoch().value())
                             .setClusterVersion(topology.knownClusterVersion())
-                            .setWallTimeMillis(System.currentTimeMillis())
+                            .setWallTimeMillis(nowMillis.getAsLong())
                             .setTraffic(report.traffic())
                             .setCounts(counts);
                     topology.lastBackup().ifPresent(response::setLastBackup);

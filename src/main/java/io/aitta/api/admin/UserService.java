@@ -21,6 +21,7 @@ import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
@@ -28,7 +29,12 @@ import java.util.stream.Collectors;
  * everywhere, for example on an unreachable node, because an administrator who revokes a token must know whether it
  * still works. Thread-safe.
  */
-record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth health, Authorizer access) {
+record UserService(
+        AdminCommandSender commands,
+        TopologyView view,
+        ClusterHealth health,
+        Authorizer access,
+        LongSupplier nowMillis) {
     CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request) {
         Topology topology = view.current();
         if (topology.epoch().value() == 0) {
@@ -40,7 +46,7 @@ record UserService(AdminCommandSender commands, TopologyView view, ClusterHealth
                 .setEpoch(topology.epoch().value())
                 .addAllTokenFileUsers(access.tokenFileUsers())
                 .setAuthenticationOff(access.isOpen());
-        long now = System.currentTimeMillis();
+        long now = nowMillis.getAsLong();
         topology.users().forEach(user -> response.addUsers(listed(user, request.getHashes(), now)));
         return CompletableFuture.completedFuture(response.build());
     }

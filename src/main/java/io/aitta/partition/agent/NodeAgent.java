@@ -306,7 +306,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private Behavior<Command> onStatus(GetStatus ask) {
         NodeQuery query = ask.query();
-        var report = node.conditions().get().toBuilder().setVitals(vitals());
+        var report = node.conditions().get().toBuilder().mergeVitals(vitals().build());
         report.putAllExpiryLagMillis(largest(ReplicaGauges::expiryLagMillis))
                 .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));
         putIndexes(report);

@@ -68,17 +68,17 @@ public class NodeAgentClient {
     }
 
     private CompletionStage<Optional<NodeReport>> getStatus(NodeId node, NodeQuery query, Duration limit) {
-        long askedMillis = System.currentTimeMillis();
+        long askedNanos = System.nanoTime();
         return this.<NodeAgent.Reported>ask(node, limit, replyTo -> new NodeAgent.GetStatus(query, replyTo))
                 .thenApply(response -> response.map(
-                        reported -> node.equals(self) ? reported.report() : withClock(reported.report(), askedMillis)));
+                        reported -> node.equals(self) ? reported.report() : withClock(reported.report(), askedNanos)));
     }
 
-    private static NodeReport withClock(NodeReport report, long askedMillis) {
-        long halfMillis = Math.max(0, System.currentTimeMillis() - askedMillis) / 2;
+    private static NodeReport withClock(NodeReport report, long askedNanos) {
+        long halfMillis = (System.nanoTime() - askedNanos) / 2_000_000;
         return report.toBuilder()
                 .setVitals(report.getVitals().toBuilder()
-                        .setClockAheadMillis(report.getWallTimeMillis() - (askedMillis + halfMillis))
+                        .setClockAheadMillis(report.getWallTimeMillis() - (System.currentTimeMillis() - halfMillis))
                         .setClockUncertaintyMillis(halfMillis + 1))
                 .build();
     }

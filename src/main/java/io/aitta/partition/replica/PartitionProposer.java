@@ -146,7 +146,8 @@ class PartitionProposer implements Proposer {
             requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), prefetching));
         }
         current.doubtTime(local.doubtMillis());
-        var result = current.evaluateAtMicros(requests, nowMicros(), context.limits.batchBytes(), mostOperations);
+        var result = current.evaluateAtMicros(
+                requests, nowMicros(), monotonicMillis(), context.limits.batchBytes(), mostOperations);
         var operations = new ArrayList<byte[]>();
         for (int position = 0; position < result.responses().size(); position++) {
             var write = batches.get(position);
@@ -173,6 +174,10 @@ class PartitionProposer implements Proposer {
 
     long nowMicros() {
         return local.nowMicros();
+    }
+
+    private long monotonicMillis() {
+        return local.nowNanos() / 1_000_000;
     }
 
     private void noteLockWait(Replica.Write write) {
@@ -205,7 +210,7 @@ class PartitionProposer implements Proposer {
                 ? null
                 : Operations.pollOf(write.operations().get(0), local.commands()).orElse(null);
         if (poll != null) {
-            current.poll(poll, local.nowMillis());
+            current.poll(poll, monotonicMillis());
             polls.put(poll.getLane(), new Poll(new NodeId(poll.getNode()), write));
         }
         return poll != null;

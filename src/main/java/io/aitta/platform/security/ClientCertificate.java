@@ -29,6 +29,7 @@ final class ClientCertificate {
     private final long expiresMillis;
     private final Optional<String> identity;
     private volatile Verdict verdict;
+    private volatile boolean hasExpired;
 
     /**
      * @param acceptedBy the authorities that have verified the chain in the handshake
@@ -87,26 +88,28 @@ final class ClientCertificate {
         return List.copyOf(names);
     }
 
-    /** Cheap, except for the first call after the authorities were reloaded. */
+    /** Whether the connection may stay open. Cheap, except for the first call after the authorities were reloaded. */
     boolean isValid() {
-        return !hasExpired() && isTrusted();
+        return !hasExpired && System.currentTimeMillis() <= expiresMillis && isTrusted();
     }
 
-    /** @throws AccessDenied unless the certificate {@link #isValid} */
-    void requireValid() {
-        if (!isValid()) {
+    /**
+     * @param nowMillis the cluster's time. The handshake has used the machine's clock, which may be behind
+     * @throws AccessDenied if the certificate has expired, or is no longer trusted
+     */
+    void requireValid(long nowMillis) {
+        if (nowMillis > expiresMillis) {
+            hasExpired = true;
+        }
+        if (hasExpired || !isTrusted()) {
             throw new AccessDenied(
                     ErrorReason.STALE_CERTIFICATE,
                     "the client certificate of this connection "
-                            + (hasExpired()
+                            + (hasExpired
                                     ? "expired at " + Instant.ofEpochMilli(expiresMillis)
                                     : "is from an authority that is no longer trusted")
                             + "; connect again with a new one");
         }
-    }
-
-    private boolean hasExpired() {
-        return System.currentTimeMillis() > expiresMillis;
     }
 
     private boolean isTrusted() {

@@ -21,6 +21,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -46,11 +47,15 @@ public final class Security implements AutoCloseable {
 
     private final boolean insecure;
 
+    private final LongSupplier nowMillis;
     private final TokenAuthorizer tokens;
 
-    private Security(SecuritySettings settings, String host, Optional<String> externalHost) {
+    private Security(SecuritySettings settings, String host, Optional<String> externalHost, LongSupplier nowMillis) {
+        this.nowMillis = nowMillis;
         insecure = settings.insecure();
-        tokens = settings.tokens().map(this::tokens).orElseGet(() -> new TokenAuthorizer(TokenFile.NONE));
+        tokens = settings.tokens()
+                .map(this::tokens)
+                .orElseGet(() -> new TokenAuthorizer(TokenFile.NONE, true, nowMillis));
         Authorizer access = settings.tokens().isPresent() ? tokens : new OpenUntilUsers(tokens);
         var clients = settings.clientAuthorities().map(file -> new AtomicReference<>(new ClientAuthorities(file)));
         var tls = settings.tls().map(files -> tls(files, clients));
@@ -79,15 +84,16 @@ public final class Security implements AutoCloseable {
     /**
      * Reads the files that are configured.
      *
+     * @param nowMillis the time by which tokens and client certificates expire, in Unix milliseconds
      * @throws ConfigException if a file is invalid, if other machines could reach this node without protection and
      *     {@code aitta.security.insecure} is off, or if the other nodes could not reach it
      */
-    public static Security open(Settings settings) {
+    public static Security open(Settings settings, LongSupplier nowMillis) {
         var security = SecuritySettings.read(settings);
         BindAddressValidator.check(settings.node().bind(), security);
         BindAddressValidator.checkSeeds(settings.node().host(), settings.node().seeds());
         return new Security(
-                security, settings.node().host(), settings.external().map(ExternalSettings::host));
+                security, settings.node().host(), settings.external().map(ExternalSettings::host), nowMillis);
     }
 
     /** The security settings of the client ports. */
@@ -105,7 +111,7 @@ public final class Security implements AutoCloseable {
      * entries or their purposes (the field {@code use}).
      */
     public List<CertificateExpiry> certificates() {
-        var now = Instant.now();
+        var now = Instant.ofEpochMilli(nowMillis.getAsLong());
         return certificates.stream().flatMap(tls -> tls.expiries(now).stream()).toList();
     }
 
@@ -137,7 +143,7 @@ public final class Security implements AutoCloseable {
     }
 
     private TokenAuthorizer tokens(Path file) {
-        var access = new TokenAuthorizer(TokenFile.read(file), false, System::currentTimeMillis);
+        var access = new TokenAuthorizer(TokenFile.read(file), false, nowMillis);
         watched.add(new WatchedFiles("the tokens", List.of(file), true, () -> access.replace(TokenFile.read(file))));
         return access;
     }

@@ -180,7 +180,7 @@ public final class TokenAuthorizer implements Authorizer {
 
         private TokenEntry valid(Lookup last) {
             if (certificate != null) {
-                certificate.requireValid();
+                certificate.requireValid(wallMillis.getAsLong());
             }
             if (last.holder().isEmpty()) {
                 throw certificate == null ? unknown() : unknown(certificate);

@@ -17,6 +17,7 @@ import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.redis.commands.Keys;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.port.push.Recipient;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -62,7 +63,7 @@ public final class Client extends Recipient {
     /** Whether the client is connected to a Sentinel port instead of a Redis port. */
     public final boolean isOnSentinelPort;
 
-    public final long sinceMillis = System.currentTimeMillis();
+    private final long connectedNanos = System.nanoTime();
 
     /** The command that began most recently; null before the client's first command. */
     @Nullable
@@ -388,5 +389,10 @@ public final class Client extends Recipient {
         followsRedirects = false;
         routingEvidence = new RoutingEvidence();
         endTransaction();
+    }
+
+    /** The time since the client connected. */
+    public Duration age() {
+        return Duration.ofNanos(System.nanoTime() - connectedNanos);
     }
 }

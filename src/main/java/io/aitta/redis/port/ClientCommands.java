@@ -221,7 +221,7 @@ public final class ClientCommands {
         if (seconds <= 0) {
             throw new RedisException("ERR maxage should be greater than 0");
         }
-        return client -> (System.currentTimeMillis() - client.sinceMillis) / 1000 >= seconds;
+        return client -> client.age().toSeconds() >= seconds;
     }
 
     /** UNBLOCK id [TIMEOUT | ERROR]. */
@@ -262,7 +262,7 @@ public final class ClientCommands {
                 + TrackingCommands.flagsOf(client);
         return "id=" + client.id + " addr=" + client.address + " laddr=" + client.localAddress + " fd=0 name="
                 + client.name
-                + " age=" + (System.currentTimeMillis() - client.sinceMillis) / 1000
+                + " age=" + client.age().toSeconds()
                 + " idle=" + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - client.lastCommandNanos)
                 + " flags=" + (flags.isEmpty() ? "N" : flags)
                 + " db=" + NumberedDatabases.numberOf(client.table) + " table=" + client.table

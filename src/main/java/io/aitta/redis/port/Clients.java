@@ -1,5 +1,6 @@
 package io.aitta.redis.port;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Clients {
     private final int limit;
-    private final long sinceMillis = System.currentTimeMillis();
+    private final long startedNanos = System.nanoTime();
     /**
      * The last client id that was assigned. It starts at a random value, so that an id from another node or from before
      * a restart matches no client here. Otherwise, behind a load balancer, CLIENT TRACKING REDIRECT could send
@@ -80,7 +81,7 @@ public final class Clients {
         return connected.size();
     }
 
-    public long sinceMillis() {
-        return sinceMillis;
+    public Duration uptime() {
+        return Duration.ofNanos(System.nanoTime() - startedNanos);
     }
 }

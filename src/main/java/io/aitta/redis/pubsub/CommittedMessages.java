@@ -52,7 +52,8 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
     private final Map<PartitionId, Partition> partitions = new ConcurrentHashMap<>();
     private final AtomicLong keptBytes = new AtomicLong();
 
-    private record Retained(Published published, long timestampMillis) {
+    /** @param writtenNanos when the entry was written, by this node's monotonic clock */
+    private record Retained(Published published, long writtenNanos) {
         long heapBytes() {
             return published.getSerializedSize() + (long) MESSAGE_OVERHEAD_BYTES * published.getMessagesCount();
         }
@@ -83,7 +84,10 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         if (entry.command() instanceof Command.Data data) {
             var effects = EffectsCodec.decodePublished(data.batch());
             if (effects.hasPublished()) {
-                partition(id).keep(new Retained(effects.getPublished(), effects.getTimestampMillis()), isPrimary);
+                // Read the timestamp once, so that a later step of the time does not age the messages.
+                long ageMillis = Math.max(0, Math.min(clock.millis() - effects.getTimestampMillis(), 2 * KEEP_MILLIS));
+                long writtenNanos = clock.nanos() - TimeUnit.MILLISECONDS.toNanos(ageMillis);
+                partition(id).keep(new Retained(effects.getPublished(), writtenNanos), isPrimary);
             }
         }
         // A new primary applies the empty entry that begins its term, and so sends what its predecessor left
@@ -132,8 +136,8 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
      * replica that restarts applies old entries again, and cannot know whether their messages were delivered.
      */
     private boolean isOutdated(Retained kept) {
-        long uptimeMillis = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - startedNanos);
-        return clock.millis() - kept.timestampMillis() > Math.min(KEEP_MILLIS, uptimeMillis);
+        return kept.writtenNanos() - startedNanos < 0
+                || clock.nanos() - kept.writtenNanos() > TimeUnit.MILLISECONDS.toNanos(KEEP_MILLIS);
     }
 
     private final class Partition {

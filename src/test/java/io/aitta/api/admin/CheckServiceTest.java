@@ -125,7 +125,8 @@ class CheckServiceTest {
                     live,
                     SplitSettings.DEFAULT,
                     () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(
-                            view.current().epoch().value() - planAge, planned, shortages, "")));
+                            view.current().epoch().value() - planAge, planned, shortages, "")),
+                    System::currentTimeMillis);
             return Responses.done(checks.checkCluster(request, Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);
@@ -598,6 +599,26 @@ class CheckServiceTest {
                 CheckVerdict.CHECK_VERDICT_CRITICAL,
                 CheckKind.CHECK_KIND_CLOCK,
                 "node n001 has a clock that is 70000 ms ahead of the others'");
+    }
+
+    @Test
+    void theConfirmedTimeDecidesWhichClockIsWrong() {
+        vitals("n001", 12, 70_000, 50 * GIB);
+        nodes.report(new NodeId("n002"), report -> report.getVitalsBuilder().setClockErrorMillis(-70_000));
+        finds(
+                CheckVerdict.CHECK_VERDICT_CRITICAL,
+                CheckKind.CHECK_KIND_CLOCK,
+                "node n002 has a clock that is 70000 ms behind the cluster's time");
+    }
+
+    @Test
+    void aTimeInDoubtIsReported() {
+        nodes.report(new NodeId("n001"), report -> report.getVitalsBuilder().setTimeDoubtMillis(5_000));
+        finds(
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_CLOCK,
+                "node n001 knows the time only to within 5 s, so its keys expire up to that much too late. Set the wrong"
+                        + " clock, and start the nodes that are down");
     }
 
     @Test

@@ -125,7 +125,7 @@ class ReplicaServiceTest {
                 .containsExactly(0L, 40L, 0L);
 
         nodes.with("n002", NodeState.DOWN);
-        var info = new InfoService(view, new TopologyMessageCache(view, nodes), live, () -> Duration.ZERO);
+        var info = new InfoService(view, new TopologyMessageCache(view, nodes), live, () -> Duration.ZERO, () -> 1);
         var request = GetInfoRequest.newBuilder().setTable("users").build();
         assertThat(done(info.getInfo(request, soon())).getTables(0).getMaxLag()).isEqualTo(40);
     }

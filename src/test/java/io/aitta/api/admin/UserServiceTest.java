@@ -86,6 +86,6 @@ class UserServiceTest {
     private UserService users() {
         var commands = new AdminCommandSender(
                 view, (command, deadline) -> CompletableFuture.completedFuture(new OrchestratorReply.Done(13, 0)));
-        return new UserService(commands, view, nodes, access);
+        return new UserService(commands, view, nodes, access, System::currentTimeMillis);
     }
 }

@@ -181,7 +181,7 @@ class ClientCertificateTest {
     void clientAuthoritiesWithoutATokenFileAreRejected() {
         var settings = settings();
         settings.remove("aitta.security.token-file");
-        assertThatThrownBy(() -> Security.open(TestSettings.with(Map.copyOf(settings))))
+        assertThatThrownBy(() -> Security.open(TestSettings.with(Map.copyOf(settings)), System::currentTimeMillis))
                 .hasMessageContaining("client-authorities needs tls.certificate, and a token-file");
     }
 
@@ -216,7 +216,7 @@ class ClientCertificateTest {
     }
 
     private void open() {
-        security = Security.open(TestSettings.with(Map.copyOf(settings())));
+        security = Security.open(TestSettings.with(Map.copyOf(settings())), System::currentTimeMillis);
         var reader = User.newBuilder().addGrants("read-only");
         security.replaceUsers(List.of(
                 reader.clone().setName("alice").setCertificate("CN=alice").build(),

@@ -28,8 +28,10 @@ class SecurityTest {
         String old = Tokens.create();
         String young = Tokens.create();
         var tokens = write("tokens", line(old));
-        try (var security = Security.open(TestSettings.with(
-                Map.of("aitta.security.token-file", tokens.toString(), "aitta.security.reload-interval", "100ms")))) {
+        try (var security = Security.open(
+                TestSettings.with(Map.of(
+                        "aitta.security.token-file", tokens.toString(), "aitta.security.reload-interval", "100ms")),
+                System::currentTimeMillis)) {
             var access = security.protection().access();
             assertThat(access.caller("Bearer " + old).name()).isEqualTo("app");
 
@@ -49,8 +51,10 @@ class SecurityTest {
         String young = Tokens.create();
         String right = line(young);
         var tokens = write("tokens", line(Tokens.create()));
-        try (var security = Security.open(TestSettings.with(
-                Map.of("aitta.security.token-file", tokens.toString(), "aitta.security.reload-interval", "100ms")))) {
+        try (var security = Security.open(
+                TestSettings.with(Map.of(
+                        "aitta.security.token-file", tokens.toString(), "aitta.security.reload-interval", "100ms")),
+                System::currentTimeMillis)) {
             write("tokens", "x".repeat(right.length()));
             var time = Files.getLastModifiedTime(tokens);
             eventually(() -> security.report().getUnusableFilesCount() == 1);
@@ -63,18 +67,23 @@ class SecurityTest {
 
     @Test
     void missingOrIncompleteSettingsAreRejectedAtStartup() {
-        assertThatThrownBy(
-                        () -> Security.open(TestSettings.with(Map.of("aitta.security.token-file", "/no/such/tokens"))))
+        assertThatThrownBy(() -> Security.open(
+                        TestSettings.with(Map.of("aitta.security.token-file", "/no/such/tokens")),
+                        System::currentTimeMillis))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("/no/such/tokens");
-        assertThatThrownBy(() -> Security.open(TestSettings.with(Map.of("aitta.security.tls.certificate", "/c"))))
+        assertThatThrownBy(() -> Security.open(
+                        TestSettings.with(Map.of("aitta.security.tls.certificate", "/c")), System::currentTimeMillis))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("aitta.security.tls must set all of certificate, key");
-        assertThatThrownBy(() -> Security.open(TestSettings.with(
-                        Map.of("aitta.security.node-tls.certificate", "/c", "aitta.security.node-tls.key", "/k"))))
+        assertThatThrownBy(() -> Security.open(
+                        TestSettings.with(Map.of(
+                                "aitta.security.node-tls.certificate", "/c", "aitta.security.node-tls.key", "/k")),
+                        System::currentTimeMillis))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("aitta.security.node-tls must set all of certificate, key and authorities");
-        assertThatThrownBy(() -> Security.open(TestSettings.with(Map.of("aitta.node.host", "192.0.2.1"))))
+        assertThatThrownBy(() -> Security.open(
+                        TestSettings.with(Map.of("aitta.node.host", "192.0.2.1")), System::currentTimeMillis))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("--insecure");
     }

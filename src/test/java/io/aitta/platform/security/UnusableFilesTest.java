@@ -188,7 +188,7 @@ class UnusableFilesTest {
                 "aitta.security.reload-interval",
                 "1h"));
         files.forEach((key, name) -> settings.put("aitta.security." + key, file(name)));
-        security = Security.open(TestSettings.with(Map.copyOf(settings)));
+        security = Security.open(TestSettings.with(Map.copyOf(settings)), System::currentTimeMillis);
     }
 
     private void install(TestCa issuer, String name) throws IOException {

@@ -55,6 +55,7 @@ public class BinlogRetention {
     private final LongSupplier budgetBytes;
     private final Supplier<Duration> keepAge;
     private final CatchUps catchUps;
+    private final ForwardSteps steps;
 
     private volatile RetentionReport lastReport = RetentionReport.getDefaultInstance();
 
@@ -69,6 +70,7 @@ public class BinlogRetention {
         this.cluster = cluster;
         this.budgetBytes = budgetBytes;
         this.keepAge = keepAge;
+        this.steps = new ForwardSteps(clock);
         this.catchUps = new CatchUps(replicas, clock);
     }
 
@@ -102,18 +104,19 @@ public class BinlogRetention {
         long budget = budgetBytes.getAsLong();
         catchUps.review(budget);
         long now = clock.millis();
+        var maxAge = steps.extend(keepAge.get(), now);
         var tables = new ArrayList<Binlog>();
         var inputs = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
         flushed.forEach((replica, input) -> {
             var binlog = binlogOf(replica, input);
             if (replica.id().equals(PartitionId.META)) {
-                RetentionPlan.trim(List.of(binlog.log()), META_BYTES, keepAge.get(), now);
+                RetentionPlan.trim(List.of(binlog.log()), META_BYTES, maxAge, now);
                 inputs.put(replica, inputOf(binlog));
             } else {
                 tables.add(binlog);
             }
         });
-        RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge.get(), now);
+        RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, maxAge, now);
         tables.forEach(binlog -> inputs.put(binlog.replica(), inputOf(binlog)));
         lastReport = report(tables, budget);
         return inputs;

@@ -119,7 +119,7 @@ final class ServerInfo {
     }
 
     private Map<String, Object> server() {
-        long seconds = (System.currentTimeMillis() - request.services.clients().sinceMillis()) / 1000;
+        long seconds = request.services.clients().uptime().toSeconds();
         String address = request.client.localAddress;
         var server = new LinkedHashMap<String, Object>();
         server.put("redis_version", ConnectionCommands.REDIS_VERSION);

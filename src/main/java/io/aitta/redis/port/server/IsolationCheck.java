@@ -35,10 +35,9 @@ public final class IsolationCheck implements Runnable {
         if (cutOffFor.compareTo(deadline) <= 0) {
             return;
         }
-        long connectedBeforeMillis = System.currentTimeMillis() - deadline.toMillis();
         var waiting = services.clients().all().stream()
                 .filter(client -> client.waiter() != null || client.subscriptionCount() > 0)
-                .filter(client -> client.sinceMillis <= connectedBeforeMillis)
+                .filter(client -> client.age().compareTo(deadline) >= 0)
                 .toList();
         if (!waiting.isEmpty()) {
             LOG.warn(

@@ -21,8 +21,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -168,8 +170,10 @@ class DataConnectionsTest {
                     new NodeId("n" + i), i, two.member().address(), two.connections.port(), NodeState.UP, 0, true));
         }
         long before = transportThreads();
+        Set<String> dialed = ConcurrentHashMap.newKeySet();
+        two.connections.onRejected(greeting -> dialed.add(greeting.getToNode()));
         one.health.membersChanged(members);
-        Await.until("the last one was dialed", () -> one.health.hasExited(new NodeId("n52"), 52));
+        Await.until("the last one was dialed", () -> dialed.contains("n52"));
 
         // A loop whose thread is descheduled in a task starts another one.
         assertThat(transportThreads()).isPositive().isLessThan(before + 10);

@@ -4,6 +4,7 @@ import io.aitta.client.AittaTable;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListTablesRequest;
@@ -56,13 +57,21 @@ public abstract class SingleNodeFixture {
     /** Recreates the table "default", so that the next write gets {@code version(1)}. That takes 0.2 s, longer than most tests. */
     protected static void restartVersions() {
         dropTable("default");
-        var created = aitta.client()
+        aitta.client()
                 .admin()
                 .createTable(CreateTableRequest.newBuilder()
                         .setName("default")
                         .setSinglePartition(true)
                         .build());
-        versionBase = RecoveryEpochs.firstRevisionOf(created.getTable().getInitialRecoveries());
+        versionBase = firstVersionOf("default") - 1;
+    }
+
+    /** The version of the first write to each partition of a table. It is above those of earlier tests' tables of that name. */
+    protected static long firstVersionOf(String table) {
+        var request = DescribeTableRequest.newBuilder().setName(table).build();
+        int recoveryEpoch =
+                aitta.client().admin().describeTable(request).getTable().getInitialRecoveries();
+        return RecoveryEpochs.firstRevisionOf(recoveryEpoch) + 1;
     }
 
     /** The version of the n-th write since {@link #restartVersions}. */

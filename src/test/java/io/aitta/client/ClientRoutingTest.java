@@ -55,7 +55,7 @@ class ClientRoutingTest extends SingleNodeFixture {
         var write = table.set(utf8("a"), utf8("1")).toCompletableFuture();
         Eventually.holds(() -> assertThat(proxy.responses(SetResponse.class)).isNotEmpty());
         proxy.kill(proxy.received().get(0).port());
-        assertThat(write.get(10, TimeUnit.SECONDS)).isEqualTo(1);
+        assertThat(write.get(10, TimeUnit.SECONDS)).isEqualTo(firstVersionOf("t"));
         assertThat(proxy.received())
                 .extracting(received -> received.session().getSequence())
                 .containsExactly(1L, 1L);
@@ -74,7 +74,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     void anotherNodeIsUsedWhenThePrimarysNodeIsDown() {
         learnTopology();
         proxy.kill(primaryOf("a"));
-        assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
+        assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(firstVersionOf("t"));
     }
 
     @ParameterizedTest
@@ -82,7 +82,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     void aCallFailsOverAtOnceFromANodeThatCannotServe(String reason) {
         learnTopology();
         proxy.rejectNext(Status.Code.UNAVAILABLE, reason, "ask another one", Duration.ofSeconds(60), Map.of());
-        assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
+        assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(firstVersionOf("t"));
     }
 
     @Test

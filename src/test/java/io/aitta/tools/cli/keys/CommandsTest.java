@@ -135,7 +135,7 @@ class CommandsTest extends SingleNodeFixture {
         }
         JsonNode unknown = json("--endpoints", proxy.endpoints(), "--timeout", "1s", "mset", "a", "1", "b", "2");
         assertThat(unknown.at("/writes/0/error/kind").asText()).isEqualTo("outcome_unknown");
-        assertThat(unknown.at("/writes/1/version").asInt()).isPositive();
+        assertThat(unknown.at("/writes/1/version").asLong()).isPositive();
         assertThat(proxied.run("--timeout", "300ms", "mset", "a", "1").status()).isEqualTo(4);
     }
 

@@ -83,7 +83,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
     public Upload create(String name) throws IOException {
         Path file = resolve(name);
         Path part = resolve(name + ".part");
-        OwnerOnly.createDirectories(file.getParent());
+        OwnerOnly.createDirectories(parentOf(file));
         // An existing file is not truncated, because it may be a hard link to a file elsewhere.
         Files.deleteIfExists(part);
         var out = OwnerOnly.open(part, CREATE_NEW, WRITE);

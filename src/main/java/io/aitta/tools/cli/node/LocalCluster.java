@@ -1,5 +1,7 @@
 package io.aitta.tools.cli.node;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.client.Endpoint;
 import io.aitta.platform.config.ChildJvmOptions;
@@ -107,7 +109,7 @@ public final class LocalCluster implements AutoCloseable {
         words.addAll(command);
         words.addAll(node.serveArguments(plans));
         try {
-            OwnerOnly.createDirectories(node.log().getParent());
+            OwnerOnly.createDirectories(requireNonNull(node.log().getParent()));
             Process process = new ProcessBuilder(ChildJvmOptions.withOneCollector(words, System.getenv()))
                     .redirectErrorStream(true)
                     .redirectOutput(Redirect.appendTo(node.log().toFile()))

@@ -44,10 +44,6 @@ public final class LeaseReaper {
         return RECOVERY_AGES.concat(ByteString.copyFromUtf8(Integer.toString(recovery)));
     }
 
-    static long ageIn(ByteString value) {
-        return value.isEmpty() ? 0 : Long.parseLong(value.toStringUtf8());
-    }
-
     /**
      * Runs one pass. The next one repeats whatever fails.
      *
@@ -62,7 +58,14 @@ public final class LeaseReaper {
         for (Row row : rows) {
             var value = ByteString.copyFrom(row.value().bytes());
             if (row.key().startsWith(RECOVERY_AGES)) {
-                storedAgeMillis = row.key().equals(ageKey(recoveries)) ? ageIn(value) : storedAgeMillis;
+                storedAgeMillis = row.key().equals(ageKey(recoveries)) ? LeaseRecord.numberIn(value) : storedAgeMillis;
+                continue;
+            } else if (row.key().startsWith(LeaseRecord.USED_BYTES)) {
+                if (LeaseRecord.numberIn(value) == 0) {
+                    writes.add(leases.run()
+                            .apply(LeaseRecord.removalOfZero(row.key()))
+                            .toCompletableFuture());
+                }
                 continue;
             }
             Seen before = seen.get(row.key());

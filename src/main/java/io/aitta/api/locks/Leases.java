@@ -39,20 +39,19 @@ public record Leases(Function<TransactionRequest, CompletionStage<TransactionRes
             return succeeds(keys.lease().renewal(claim, true))
                     .thenCompose(isRenewed -> isRenewed || LockKeys.needsLease(read.getResults(0))
                             ? completedFuture(isRenewed)
-                            : createRecord(keys.lease(), claim));
+                            : createRecord(keys, claim));
         });
     }
 
     /** For a lock that was granted before the upgrade was finalized. */
-    private CompletionStage<Boolean> createRecord(LockKeys lease, Claim claim) {
-        return succeeds(lease.transaction()
-                .addCompares(LockKeys.hasVersion(lease.key(), 0))
-                .addThenOperations(lease.write(claim, true))
+    private CompletionStage<Boolean> createRecord(LockKeys keys, Claim claim) {
+        return succeeds(new LeaseRecord(keys)
+                .replace(0, Optional.empty(), Optional.of(claim))
                 .build());
     }
 
     public CompletionStage<?> release(LockKeys keys, Claim claim) {
-        return (hasRecords ? succeeds(keys.lease().release(claim)) : completedFuture(true))
+        return (hasRecords ? succeeds(new LeaseRecord(keys).release(claim).build()) : completedFuture(true))
                 .thenCompose(hadRecord -> run.apply(keys.release(claim)));
     }
 
@@ -77,7 +76,8 @@ public record Leases(Function<TransactionRequest, CompletionStage<TransactionRes
         return run.apply(keys.read().addCompares(keys.isHeldBy(claim)).build())
                 // The record must go even if its table has been dropped.
                 .exceptionally(unreadable -> TransactionResponse.getDefaultInstance())
-                .thenCompose(read -> succeeds(keys.lease().removal(version).build())
+                .thenCompose(read -> succeeds(
+                                new LeaseRecord(keys).remove(version, claim).build())
                         .thenCompose(
                                 isRemoved -> isRemoved && read.getSucceeded() && LockKeys.needsLease(read.getResults(0))
                                         ? succeeds(

@@ -15,12 +15,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key the lock's own key
  * @param lease its lease record; empty before cluster version 7
+ * @param tableBytes the size of all lease records of its table
  * @param millisSinceRecovery for how long at least no lease record has been lost
  */
 record LockView(
         ResponseHeader header,
         Holding key,
         Holding lease,
+        long tableBytes,
         long millisSinceRecovery,
         TransactionResult queue,
         WaitingLine line) {
@@ -57,7 +59,7 @@ record LockView(
 
     /**
      * @param table ends with the reads of the lock's key and of its queue
-     * @param meta the read of the lease record, and after a recovery that of its age; null before cluster version 7
+     * @param meta the response to {@link LeaseRecord#read}; null before cluster version 7
      * @throws ApiException if the key holds other data
      */
     static LockView of(
@@ -70,9 +72,10 @@ record LockView(
                 Holding.of(
                         key, meta == null || !LockKeys.needsLease(key), before == null ? null : before.key, nowNanos),
                 Holding.of(lease, true, before == null ? null : before.lease, nowNanos),
-                meta == null || meta.getResultsCount() == 1
+                meta == null ? 0 : LeaseRecord.numberIn(meta.getResults(1).getValue()),
+                meta == null || meta.getResultsCount() == 2
                         ? Long.MAX_VALUE
-                        : LeaseReaper.ageIn(meta.getResults(1).getValue()),
+                        : LeaseRecord.numberIn(meta.getResults(2).getValue()),
                 queue,
                 new WaitingLine(queue.getValue().toStringUtf8()));
     }

@@ -47,7 +47,7 @@ public final class LockWaiters {
      */
     static final int GRACE_READS = 30;
 
-    /** Like {@link #GRACE_READS}, for a client that has already had half a lease to repeat its call. */
+    /** Like {@link #GRACE_READS}, for a waiter whose client or node has already been asked for a sign of life. */
     private static final int SILENT_GRACE_READS = 10;
 
     /**
@@ -219,7 +219,7 @@ public final class LockWaiters {
         if (lease == 0) {
             removeClaim.run();
         } else {
-            run(keys.lease().removal(lease), response -> removeClaim.run());
+            run(new LeaseRecord(keys).remove(lease, ended.claim), response -> removeClaim.run());
         }
     }
 
@@ -232,10 +232,7 @@ public final class LockWaiters {
             take(known, next);
         } else if (idleReads
                 >= (firstOwner.equals(Optional.of(WaitingLine.SILENT)) ? SILENT_GRACE_READS : GRACE_READS)) {
-            idleReads = 0;
-            // The first waiter may just have taken the lock, and then the others of its node must stay.
-            String leave = WaitingLine.leave(WaitingLine.ANY, firstOwner.orElseThrow());
-            send(ifQueueIsUnchanged(known), leave + changes(null), response -> {});
+            skip(known, firstOwner.orElseThrow());
         } else if (!changes(null).isEmpty() || hasExpiringQueue(known) || hasUnannounced()) {
             update();
         } else if (hasAppended && known.queue().getExisted() && known.line().isWorthShortening()) {
@@ -330,7 +327,7 @@ public final class LockWaiters {
     private String changes(@Nullable Waiter holder) {
         WaitingLine line = view == null ? new WaitingLine("") : view.line();
         var lines = new StringBuilder();
-        line.idsOf(owner).stream()
+        line.idsOf(owner::equals).stream()
                 .filter(id -> !waiters.containsKey(id))
                 .forEach(id -> lines.append(WaitingLine.leave(id, owner)));
         waiters.forEach((id, waiter) -> {
@@ -351,15 +348,24 @@ public final class LockWaiters {
 
     /** Writes the lease record, and then the claim. */
     private void take(LockView known, Waiter next) {
-        var ifUnchanged = ifUnchanged(keys, known.key());
+        var ifUnchanged = keys.transaction()
+                .addCompares(LockKeys.hasVersion(keys.key(), known.key().version()));
+        // Before cluster version 7, the versions of a table that was dropped and created again repeat.
+        known.key().claim().ifPresent(claim -> ifUnchanged.addCompares(keys.isHeldBy(claim)));
         boolean isTakeover = known.isHeldBy(next.claim)
                 && (next.ownLease == 0 || next.ownLease != known.lease().version());
         if (!environment.hasLeaseRecords()) {
             writeClaim(ifUnchanged, next, false, isTakeover);
             return;
         }
-        var lease = keys.lease();
-        run(ifUnchanged(lease, known.lease()).addThenOperations(lease.write(next.claim, true)), written -> {
+        var lease = known.lease();
+        if (lease.claim().isEmpty() && known.tableBytes() >= LeaseRecord.MAX_TABLE_BYTES) {
+            fail(ApiException.of(
+                    ErrorReason.QUOTA_EXCEEDED,
+                    "too many locks of table '" + keys.table() + "' are held; release some, or use another table"));
+            return;
+        }
+        run(new LeaseRecord(keys).replace(lease.version(), lease.claim(), Optional.of(next.claim)), written -> {
             next.ownLease = isTakeover ? 0 : written.getVersion();
             if (waiters.get(next.claim.getId()) != next) {
                 abandonGrantOf(next);
@@ -370,13 +376,6 @@ public final class LockWaiters {
                 update();
             }
         });
-    }
-
-    private static TransactionRequest.Builder ifUnchanged(LockKeys keys, LockView.Holding known) {
-        var ifUnchanged = keys.transaction().addCompares(LockKeys.hasVersion(keys.key(), known.version()));
-        // Before cluster version 7, the versions of a table that was dropped and created again repeat.
-        known.claim().ifPresent(claim -> ifUnchanged.addCompares(keys.isHeldBy(claim)));
-        return ifUnchanged;
     }
 
     private TransactionRequest.Builder ifQueueIsUnchanged(LockView known) {
@@ -395,6 +394,22 @@ public final class LockWaiters {
                 grant(holder, response.getVersion());
             }
         });
+    }
+
+    /**
+     * Removes the waiters of an owner that has failed. More owners may have failed, and each would cost a grace period. So the
+     * other waiters become silent, until their nodes take them back. A node of release 0.6.0 would not do that.
+     */
+    private void skip(LockView known, String failed) {
+        idleReads = 0;
+        var lines = new StringBuilder(WaitingLine.leave(WaitingLine.ANY, failed));
+        if (environment.hasLeaseRecords() && !failed.equals(WaitingLine.SILENT)) {
+            known.line()
+                    .idsOf(other -> !other.equals(failed) && !other.equals(owner))
+                    .forEach(id -> lines.append(WaitingLine.join(id, WaitingLine.SILENT)));
+        }
+        // The first waiter may just have taken the lock, and then the others of its node must stay.
+        send(ifQueueIsUnchanged(known), lines + changes(null), response -> {});
     }
 
     /**
@@ -477,11 +492,7 @@ public final class LockWaiters {
                 onResponse(response, null);
                 return;
             }
-            var read = keys.lease().read();
-            if (environment.recoveries() > 0) {
-                read.addThenOperations(LockKeys.get(LeaseReaper.ageKey(environment.recoveries())));
-            }
-            run(read, meta -> onResponse(response, meta));
+            run(new LeaseRecord(keys).read(environment.recoveries()), meta -> onResponse(response, meta));
         });
     }
 

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -21,7 +22,7 @@ import java.util.stream.Collectors;
 final class WaitingLine {
     static final String ANY = "*";
 
-    /** The owner of the waiters whose clients were asked to repeat their calls, and have not done so yet. */
+    /** The owner of the waiters that may be gone. A node that still has the call of one takes it back. */
     static final String SILENT = "silent";
 
     /** A history is rewritten when it has this many lines more than twice its waiters. */
@@ -73,9 +74,9 @@ final class WaitingLine {
         return Optional.ofNullable(owners.get(id));
     }
 
-    List<String> idsOf(String owner) {
+    List<String> idsOf(Predicate<String> isOwner) {
         return owners.entrySet().stream()
-                .filter(waiter -> waiter.getValue().equals(owner))
+                .filter(waiter -> isOwner.test(waiter.getValue()))
                 .map(Map.Entry::getKey)
                 .toList();
     }

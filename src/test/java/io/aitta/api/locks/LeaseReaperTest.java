@@ -52,7 +52,7 @@ class LeaseReaperTest {
         assertThat(writes).isEmpty();
 
         pass(29, 0, record(2));
-        assertThat(writes).containsExactly(LockKeys.delete(LOCK.lease().key()));
+        assertThat(writes).startsWith(LockKeys.delete(LOCK.lease().key()));
     }
 
     @Test
@@ -94,6 +94,7 @@ class LeaseReaperTest {
                         missing.toBuilder().setExisted(!claimInKey.isEmpty()).setValue(copyFromUtf8(claimInKey)))
                 .addResults(missing);
         var meta = TransactionResponse.newBuilder()
+                .addResults(missing)
                 .addResults(missing)
                 .addResults(missing.toBuilder()
                         .setValue(ByteString.copyFrom(age().value().bytes())));

@@ -35,6 +35,8 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -173,7 +175,11 @@ class LockServiceTest {
 
     @Test
     void theWaitersOfAFailedNodeAreSkippedTogetherEvenForACallThatDoesNotWait() {
-        table.set("lock{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n")
+        // With a grace period for each of these, the call would exceed its deadline.
+        String ofManyOwners = IntStream.range(0, 50)
+                .mapToObj(i -> "+ w" + i + " o" + i + "\n")
+                .collect(Collectors.joining());
+        table.set("lock{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n" + ofManyOwners)
                 .await();
 
         assertThat(granted(acquire(claim("next"), 0))).isPresent();

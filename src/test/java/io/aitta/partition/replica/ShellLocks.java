@@ -98,12 +98,13 @@ final class ShellLocks {
     static void prepare(ShellWorld world) {
         world.hasOnlyLocks = world.planted.compareTo(ShellBug.CLAIM_IS_UNCONDITIONAL) >= 0
                 && world.planted.compareTo(ShellBug.CANCELLED_CALL_RELEASES_LATER_GRANT) <= 0;
-        if (world.planted == ShellBug.LEASE_BY_WALL_CLOCK || world.planted == ShellBug.LOCK_KEYS_EXPIRE) {
+        boolean needsSteps =
+                world.planted == ShellBug.LEASE_BY_WALL_CLOCK || world.planted == ShellBug.LOCK_KEYS_EXPIRE;
+        if (needsSteps) {
             world.clocks.faults = ShellClocks.Faults.ALL_STEP;
         }
-        if (world.planted == ShellBug.FIRST_WAITER_OVERSLEEPS || world.planted == ShellBug.LOCK_KEYS_EXPIRE) {
-            world.hasTrouble = false;
-        }
+        // Among faults, the lock seldom has both a holder and a waiter.
+        world.hasTrouble = !needsSteps && world.planted != ShellBug.FIRST_WAITER_OVERSLEEPS;
     }
 
     void begin() {
@@ -394,7 +395,8 @@ final class ShellLocks {
             }
             Claim held = claim;
             world.repeat(() -> fifth, () -> claim == held, () -> renew(held));
-            world.within(fails(0.15) ? 1_500 : 30, this::release);
+            boolean awaitsStep = world.clocks.faults != ShellClocks.Faults.NONE && !mustSucceed && world.chance(0.15);
+            world.within(awaitsStep || fails(0.15) ? 1_500 : 30, this::release);
         }
 
         private void renew(Claim held) {

@@ -181,9 +181,11 @@ class ShellSimulationTest {
             case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 6;
             case FAILOVER_LOSES_LOCKS -> 8;
             case CANCELLED_CALL_RELEASES_LATER_GRANT -> 27;
-            case SUSPENSION_UNSEEN, LOCK_KEYS_EXPIRE -> 10;
+            case SUSPENSION_UNSEEN -> 10;
             case EVALUATES_TOO_EARLY -> 19;
             case FAILS_CONDITION_WITHOUT_LEASE -> 23;
+            case LEASE_BY_WALL_CLOCK -> 3;
+            case LOCK_KEYS_EXPIRE -> 31;
             default -> 1;
         };
     }

@@ -233,13 +233,15 @@ class SplitTableTest extends RedisNodeFixture {
     }
 
     @Test
+    @Tag("slow")
     void aPlainClientSeesOneStateOfAShardedTable() {
         table = aitta.createTable(SplitRedis.PARTITIONS).name();
         var redis = connect();
         var writer = connect();
-        redis.call("SET", "name0", "1");
+        redis.call("SET", "name1", "1");
         var continues = new AtomicBoolean(true);
-        var renames = repeat(continues, round -> writer.call("RENAME", "name" + round, "name" + (round + 1)));
+        var renames =
+                repeat(continues, round -> expect(send(writer, "RENAME name" + round + " name" + (round + 1)), "OK"));
         try {
             for (int round = 0; round < 50; round++) {
                 assertThat(redis.call("DBSIZE")).isEqualTo(1L);

@@ -15,7 +15,6 @@ import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.ListUsersResponse;
 import io.aitta.proto.v1.OldToken;
 import io.aitta.proto.v1.RevokeUserRequest;
-import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.User;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
@@ -76,18 +75,7 @@ record UserService(
                     "this node lets anybody do anything, so users would protect nothing. First give every node a"
                             + " token file (aitta.security.token-file) with an administrator from 'aitta token create'");
         }
-        boolean dropsExpiry = command instanceof RotateTokenRequest rotate
-                && rotate.getExpiresMillis() == 0
-                && view.current().user(name).map(User::getExpiresMillis).orElse(0L) != 0;
-        return commands.send(command, call).thenApply(done -> {
-            var response = response(done.epoch(), name, command);
-            return dropsExpiry
-                    ? response.toBuilder()
-                            .addWarnings("unlike the old token, the new one never expires; to change that, rotate again"
-                                    + " with --expires")
-                            .build()
-                    : response;
-        });
+        return commands.send(command, call).thenApply(done -> response(done.epoch(), name, command));
     }
 
     private ChangeUserResponse response(long epoch, String name, Message command) {

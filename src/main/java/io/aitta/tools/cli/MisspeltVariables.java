@@ -26,11 +26,9 @@ final class MisspeltVariables {
         }
     }
 
+    /** Not those for credentials: without them a request is denied, and Kubernetes may set AITTA_CLIENT_PORT. */
     private static final List<Variable> KNOWN = List.of(
             new Variable("AITTA_ENDPOINTS", "--endpoints"),
-            new Variable("AITTA_TOKEN_FILE", "--token-file"),
-            new Variable("AITTA_CLIENT_CERT", "--client-cert"),
-            new Variable("AITTA_CLIENT_KEY", "--client-key"),
             new Variable("AITTA_BACKUP_KEY_FILE", "--backup-key-file"),
             new Variable("AITTA_JAVA_OPTS", ""),
             new Variable("AITTA_LOG_FORMAT", ""));
@@ -41,9 +39,7 @@ final class MisspeltVariables {
     static Optional<String> problem(Map<String, String> environment, List<String> words) {
         for (String given : environment.keySet()) {
             for (Variable known : KNOWN) {
-                if (known.resembles(given)
-                        && !known.isGiven(environment, words)
-                        && KNOWN.stream().noneMatch(other -> other.name.equals(given))) {
+                if (known.resembles(given) && !known.isGiven(environment, words)) {
                     return Optional.of("the environment variable " + given + " has no effect; did you mean "
                             + known.name + "? Rename it, or unset it");
                 }

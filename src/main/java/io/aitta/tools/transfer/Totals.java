@@ -10,7 +10,7 @@ public record Totals(long written, long leftOut, long failed, long bytes) {
     public static final Totals NONE = new Totals(0, 0, 0, 0);
     static final Totals WRITTEN = new Totals(1, 0, 0, 0);
     static final Totals LEFT_OUT = new Totals(0, 1, 0, 0);
-    static final Totals FAILED = new Totals(0, 0, 1, 0);
+    public static final Totals FAILED = new Totals(0, 0, 1, 0);
 
     public long rows() {
         return written + leftOut + failed;

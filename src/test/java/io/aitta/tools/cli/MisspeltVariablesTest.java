@@ -36,6 +36,9 @@ class MisspeltVariablesTest {
             strings = {
                 "CLIENT_KEY",
                 "CLIENT_CERT",
+                "CLIENT_CA",
+                "CLIENT_PORT",
+                "TOKENS_FILE",
                 "LOCK_TOKEN",
                 "DB_PASSWORD",
                 "BACKUP_KEEP",

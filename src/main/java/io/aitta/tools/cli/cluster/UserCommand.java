@@ -401,8 +401,25 @@ final class UserCommand extends CommandGroup {
                             "--overlap is a time such as 0, 10m or 7d, not '" + overlap + "'"))
                     .toMillis();
             var request = RotateTokenRequest.newBuilder().setName(name).setOverlapMillis(millis);
-            return issueToken("has a new token", (hash, expires) -> admin().rotateToken(
-                            request.setTokenHash(hash).setExpiresMillis(expires).build()));
+            return issueToken("has a new token", (hash, expires) -> {
+                // Ask first: a node that gets a retry of the request no longer knows the old token's expiry.
+                boolean dropsExpiry = expires == 0 && hasExpiry();
+                var response = admin().rotateToken(request.setTokenHash(hash)
+                        .setExpiresMillis(expires)
+                        .build());
+                return dropsExpiry
+                        ? response.toBuilder()
+                                .addWarnings(
+                                        "unlike the old token, the new one never expires; to change that, rotate again"
+                                                + " with --expires")
+                                .build()
+                        : response;
+            });
+        }
+
+        private boolean hasExpiry() {
+            return admin().listUsers(ListUsersRequest.getDefaultInstance()).getUsersList().stream()
+                    .anyMatch(user -> user.getName().equals(name) && user.getExpiresMillis() != 0);
         }
     }
 

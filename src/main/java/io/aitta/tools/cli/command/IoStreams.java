@@ -4,6 +4,7 @@ import io.aitta.platform.config.OwnerOnly;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -27,7 +28,17 @@ public record IoStreams(
     /** Call this before printing a token or a table: a shell creates the file of {@code > FILE} readable by all. */
     public void keepOutputPrivate() {
         if (out == STANDARD_OUTPUT) {
-            OwnerOnly.restrictOrWarn(Path.of("/dev/stdout"));
+            keepPrivate(Path.of("/dev/stdout"));
+        }
+    }
+
+    /** Under sudo, the file belongs to another user. The log goes to standard output, so a warning there would corrupt the result. */
+    void keepPrivate(Path output) {
+        try {
+            OwnerOnly.restrict(output);
+        } catch (IOException notOwned) {
+            err.println(
+                    "aitta: other users may be able to read the output's file; as its owner, run 'chmod go=' on it");
         }
     }
 

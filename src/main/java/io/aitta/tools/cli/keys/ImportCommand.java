@@ -29,6 +29,7 @@ import io.aitta.tools.transfer.Pump.Failure;
 import io.aitta.tools.transfer.Row;
 import io.aitta.tools.transfer.RowFormat;
 import io.aitta.tools.transfer.RowWriter;
+import io.aitta.tools.transfer.Totals;
 import io.aitta.tools.transfer.load.ImportSink;
 import io.aitta.tools.transfer.load.LoadException;
 import io.aitta.tools.transfer.load.LoadTarget;
@@ -410,6 +411,11 @@ final class ImportCommand extends CliCommand {
         private ImportResult copy() throws IOException {
             try (var source = new RedisRows(address, temporary, partial)) {
                 source.caveats().forEach(this::warn);
+                var functions = source.unsupportedFunctions();
+                if (functions.isPresent() && "stop".equals(onError)) {
+                    throw CommandException.badInput(functions.get() + ". --on-error skip imports the rest");
+                }
+                functions.ifPresent(this::warn);
                 requireNoIndexes();
                 String into = tableOf(address.database().orElse(0)) + " of cluster "
                         + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
@@ -424,7 +430,8 @@ final class ImportCommand extends CliCommand {
                 boolean complete = runPump(pump, source, tables, sink);
                 var totals = sink.corrected(pump.totals());
                 progress.finish(totals.rows(), totals.bytes());
-                return new ImportResult(totals.rows(), totals, complete);
+                return new ImportResult(
+                        totals.rows(), totals.plus(functions.isPresent() ? Totals.FAILED : Totals.NONE), complete);
             }
         }
 

@@ -35,10 +35,16 @@ public final class RdbImport {
     private static final int SLOTS_OF_SMALL_SHARD = 16;
 
     /**
-     * If the keys of a single server are in this many slots, a range of as many slots without keys is practically impossible. So that
-     * range shows a shard of a cluster even in a file that does not say so.
+     * If keys are in this many slots, a range of as many slots without keys suggests a shard of a cluster, even in a file that does not
+     * say so.
      */
-    private static final int CONCLUSIVE_SLOTS = 512;
+    private static final int SUSPICIOUS_SLOTS = 512;
+
+    /**
+     * Such a range is a missing shard if it would have this many used slots at the density of the rest. CRC16 is linear, so numbered keys
+     * leave far larger gaps than random ones: a thousand like {@code item:1:login_attempts} can leave out 500 slots.
+     */
+    private static final int CONCLUSIVE_MISSING_SLOTS = 128;
 
     /** In the files of a cluster, a range without keys is a missing shard if evenly hashed keys leave it empty less often than this. */
     private static final double CONCLUSIVE_CHANCE = 1e-4;
@@ -130,17 +136,17 @@ public final class RdbImport {
             from = usedSlots.nextClearBit(to);
         }
         int used = usedSlots.cardinality();
-        String problem =
-                "the keys are from a Redis Cluster, and none is in the slots " + first + " to " + (first + size - 1);
-        boolean mayLackShard = isOfCluster && size >= SLOTS_OF_SMALL_SHARD;
-        if (Math.min(size, used) >= CONCLUSIVE_SLOTS
-                || mayLackShard
-                        && used > 0
-                        && used * Math.pow(1 - (double) size / KeyHash.SLOTS, used - 1) < CONCLUSIVE_CHANCE) {
+        String problem = "no key is in the slots " + first + " to " + (first + size - 1)
+                + ", as if a shard of a Redis Cluster were missing";
+        boolean isSuspicious = isOfCluster ? size >= SLOTS_OF_SMALL_SHARD : Math.min(size, used) >= SUSPICIOUS_SLOTS;
+        boolean isConclusive = isOfCluster
+                ? used > 0 && used * Math.pow(1 - (double) size / KeyHash.SLOTS, used - 1) < CONCLUSIVE_CHANCE
+                : used * size >= CONCLUSIVE_MISSING_SLOTS * (KeyHash.SLOTS - size);
+        if (isSuspicious && isConclusive) {
             throw new TableImport.BadInput(
-                    problem + ". No key was imported; give the file of every shard to one command,"
-                            + " or add --partial to import only these");
-        } else if (mayLackShard) {
+                    problem + ". No key was imported; give the file of every shard to one command."
+                            + " If none is missing, or you want only these, add --partial");
+        } else if (isSuspicious) {
             tables.listener.ofLoads().warn(problem + "; make sure that you import the file of every shard");
         }
     }

@@ -6,6 +6,7 @@ import com.google.common.io.Closer;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
+import io.aitta.redis.rdb.RdbFile;
 import io.aitta.tools.transfer.Checkpoint;
 import io.aitta.tools.transfer.Pump;
 import java.io.IOException;
@@ -119,15 +120,22 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
         }
     }
 
-    /** Says what the import leaves out. */
+    /** Says why the import cannot be complete if a server has functions; empty if none has. */
+    public Optional<String> unsupportedFunctions() throws IOException {
+        try {
+            boolean hasFunctions = servers.stream().anyMatch(redis -> !redis.info("memory", "number_of_functions")
+                    .orElse("0")
+                    .equals("0"));
+            return hasFunctions ? Optional.of(address + ": " + RdbFile.NO_FUNCTIONS) : Optional.empty();
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+
+    /** Says what the URL leaves out. */
     public List<String> caveats() throws IOException {
         try {
             var caveats = new ArrayList<String>();
-            if (servers.stream().anyMatch(redis -> !redis.info("memory", "number_of_functions")
-                    .orElse("0")
-                    .equals("0"))) {
-                caveats.add(address + " has functions, which are not copied; turn them into scripts");
-            }
             var others = new TreeSet<Integer>();
             servers.forEach(redis -> others.addAll(redis.allDatabases().keySet()));
             others.removeIf(address::includes);

@@ -205,6 +205,19 @@ class RdbImportTest extends SingleNodeFixture {
                 .contains("the file of every shard");
     }
 
+    /** CRC16 is linear, so these keys leave 545 slots in a row empty, which random keys would never do. */
+    @Test
+    void theNumberedKeysOfASingleServerAreNotTakenForAShard() throws IOException {
+        String keys = IntStream.rangeClosed(1, 1_000)
+                .mapToObj(i -> string("item:" + i + ":login_attempts", ""))
+                .collect(Collectors.joining());
+
+        var result = shell.runLine("import " + file(rdb(keys)));
+
+        assertThat(result.out()).as(result.err()).isEqualTo("imported 1000 keys\n");
+        assertThat(result.status()).isZero();
+    }
+
     /** Begins a load that no command continues. */
     private TableLoad beginLoad(String table, LoadMode mode, String description, String source) {
         var request = BeginLoadRequest.newBuilder()

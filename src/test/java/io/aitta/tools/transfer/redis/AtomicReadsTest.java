@@ -181,6 +181,9 @@ class AtomicReadsTest extends SingleNodeFixture {
         redis.call("FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('f', function() return 1 end)");
         redis.call("SELECT", "5");
         redis.call("SET", "k", "1");
-        assertThat(runImport().err()).contains("has functions", "the databases [5]");
+        var result = runImport();
+        assertThat(result.err()).contains("functions are not supported", "the databases [5]");
+        assertThat(result.out()).endsWith("failed 1\n");
+        assertThat(result.status()).isEqualTo(2);
     }
 }

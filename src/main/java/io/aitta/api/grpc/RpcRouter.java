@@ -16,6 +16,7 @@ import io.aitta.platform.metrics.RequestMetrics;
 import io.aitta.platform.security.AuditLog;
 import io.aitta.platform.security.Principal;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Locking;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.Collection;
@@ -126,7 +127,7 @@ final class RpcRouter {
             String message = "there is no method " + OutsideText.name(path) + " here; server reflection lists all";
             return reject(request, errorResponse(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
         }
-        if (request.getHeader("grpc-previous-rpc-attempts").isPresent() && mayChange(rpc)) {
+        if (request.getHeader("grpc-previous-rpc-attempts").isPresent() && dependsOnEarlierAttempts(rpc)) {
             context.markAsRetriedChange();
         }
         GrpcAuthorizer.CallerPermissions rights;
@@ -156,8 +157,10 @@ final class RpcRouter {
                 .whenComplete((result, failure) -> ticket.close());
     }
 
-    private static boolean mayChange(Rpc rpc) {
+    /** Whether it matters that an earlier attempt may have been applied. The writes of a lock compare its claim, so they may be repeated. */
+    private static boolean dependsOnEarlierAttempts(Rpc rpc) {
         return !rpc.method.isServerStreaming()
+                && !rpc.method.getService().getFullName().equals(Locking.name)
                 && !rpc.permission.isOpen()
                 && rpc.method.getOptions().getIdempotencyLevel() != IdempotencyLevel.NO_SIDE_EFFECTS;
     }

@@ -6,10 +6,12 @@ import io.aitta.api.Call;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
+import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
@@ -30,13 +32,43 @@ record MetaTable(PartitionAccess partitions) {
     private static final int PAGE_ROWS = 1_000;
     private static final int PAGE_BYTES = 1 << 20;
 
+    /** A transaction that only reads takes no log entry, because waiters poll the records. */
     CompletionStage<TransactionResponse> run(TransactionRequest request, Call call) {
-        byte[] operation = Operations.encode(
-                Operation.newBuilder().setTransaction(request.toBuilder().clearTable()), null);
+        var operation =
+                Operation.newBuilder().setTransaction(request.toBuilder().clearTable());
+        return (Operations.onlyReads(operation) ? read(operation, call) : write(operation, call))
+                .thenApply(Outcome::getTransaction);
+    }
+
+    private CompletionStage<Outcome> read(Operation.Builder operation, Call call) {
         return partitions
-                .write(PartitionId.META, operation, Acknowledgement.QUORUM, call.deadlineNanos())
-                .thenApply(reply -> PartitionRequest.outcome(reply, Outcome.getDefaultInstance(), call)
-                        .getTransaction());
+                .get(
+                        PartitionId.META,
+                        List.of(ReadAttempts.of(operation, true)),
+                        ReadLevel.STRONG,
+                        call.deadlineNanos())
+                .thenCompose(reply -> {
+                    if (!(reply instanceof GetReply.Found found)) {
+                        throw ApiException.of((Rejection) reply);
+                    }
+                    var read = found.outcomes().get(0);
+                    if (read.getAttempt().hasRejected()) {
+                        throw ApiException.rejectedByReplica(read.getAttempt().getRejected());
+                    }
+                    return read.hasAttempt()
+                            ? CompletableFuture.completedFuture(read.getAttempt())
+                            : write(operation, call);
+                });
+    }
+
+    private CompletionStage<Outcome> write(Operation.Builder operation, Call call) {
+        return partitions
+                .write(
+                        PartitionId.META,
+                        Operations.encode(operation, null),
+                        Acknowledgement.QUORUM,
+                        call.deadlineNanos())
+                .thenApply(reply -> PartitionRequest.outcome(reply, Outcome.getDefaultInstance(), call));
     }
 
     /** The index that this node's replica has applied; -1 if it has none. */

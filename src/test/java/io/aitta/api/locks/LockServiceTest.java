@@ -28,7 +28,9 @@ import io.grpc.Context;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -54,6 +56,7 @@ class LockServiceTest {
     static final AittaExtension aitta = AittaExtension.inProcess().shared();
 
     private final List<ManagedChannel> channels = new ArrayList<>();
+    private final Metadata metadata = new Metadata();
     private ManagedChannel channel;
     private AittaTable table;
     private String key = "lock";
@@ -83,7 +86,8 @@ class LockServiceTest {
     @Test
     void aHundredWaitersGetTheLockInTheOrderOfArrivalForAFewLogEntriesEach() {
         long token = granted(acquire(claim("first"))).orElseThrow();
-        long before = logIndex();
+        long before = logIndex(table.name());
+        long metaBefore = logIndex("_meta");
         var calls = new ArrayList<Iterator<AcquireResponse>>();
         for (int i = 0; i < 100; i++) {
             calls.add(waiting(claim("w" + i)));
@@ -96,7 +100,8 @@ class LockServiceTest {
             token = next;
             release(claim("w" + i));
         }
-        assertThat(logIndex() - before).isBetween(200L, 500L);
+        assertThat(logIndex(table.name()) - before).isBetween(200L, 500L);
+        assertThat(logIndex("_meta") - metaBefore).isBetween(200L, 300L);
         awaitNoKeys();
     }
 
@@ -163,6 +168,17 @@ class LockServiceTest {
                 .isFalse();
         release(crashed);
         assertThat(renew(claim("next")).getHeld()).isTrue();
+    }
+
+    @Test
+    void grpcMayRetryARenewalAndARelease() {
+        granted(acquire(claim("first"))).orElseThrow();
+        metadata.put(Metadata.Key.of("grpc-previous-rpc-attempts", Metadata.ASCII_STRING_MARSHALLER), "1");
+
+        assertThat(renew(claim("first")).getHeld()).isTrue();
+        release(claim("first"));
+
+        assertThat(table.get(key).await()).isEmpty();
     }
 
     @Test
@@ -359,8 +375,8 @@ class LockServiceTest {
                 "the table is empty", () -> table.count(KeyRange.all()).await().keys() == 0);
     }
 
-    private long logIndex() {
-        var get = GetRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key));
+    private long logIndex(String ofTable) {
+        var get = GetRequest.newBuilder().setTable(ofTable).setKey(copyFromUtf8(key));
         return KvGrpc.newBlockingStub(channel)
                 .get(get.build())
                 .getHeader()
@@ -377,7 +393,9 @@ class LockServiceTest {
     }
 
     private LockingGrpc.LockingBlockingStub locking() {
-        return LockingGrpc.newBlockingStub(channel).withDeadlineAfter(120, TimeUnit.SECONDS);
+        return LockingGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(120, TimeUnit.SECONDS)
+                .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(metadata));
     }
 
     private AcquireRequest.Builder request(Claim claim) {

@@ -297,7 +297,7 @@ class IdentitiesTest {
     }
 
     private static String root(String line) {
-        var result = shellOfRoot().run(line.split(" "));
+        var result = shellOfRoot().run((line + " --timeout 60s").split(" "));
         assertThat(result.status()).as(result.out() + result.err()).isZero();
         return result.out();
     }

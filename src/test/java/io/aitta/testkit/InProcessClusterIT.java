@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.client.AittaException;
+import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Role;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.time.Duration;
 import java.util.Map;
@@ -25,6 +27,8 @@ class InProcessClusterIT {
     @Test
     void aKilledNodeLosesWhatItsStoreHasNotFlushed() {
         var table = aitta.createTable(1);
+        // A node that an earlier test has cut off may still have counted as unreachable when the table was placed.
+        Await.until("the table has three voters", Duration.ofSeconds(120), () -> voters(table.name()) == 3);
         table.increment("visits", 1).await();
         var victim = aitta.primaryOf(table.name(), "visits");
 
@@ -38,6 +42,13 @@ class InProcessClusterIT {
                     .allMatch(partition -> store.replica(partition).applyState().getRevision() < version);
         }
         assertThat(table.increment("visits", 1).await().value()).isEqualTo(2);
+    }
+
+    private static long voters(String table) {
+        var request = DescribePartitionRequest.newBuilder().setTable(table).build();
+        return aitta.client().admin().describePartition(request).getPartition().getReplicasList().stream()
+                .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY || replica.getRole() == Role.ROLE_SECONDARY)
+                .count();
     }
 
     @Test

@@ -31,6 +31,16 @@ def produce():
     return count
 
 
+def await_idle_worker():
+    """Celery loses track of its last job if SIGTERM arrives while it handles that job's result."""
+    for _ in range(10):
+        active = app.control.inspect(timeout=10, limit=1).active()
+        if active and not any(active.values()):
+            return
+        time.sleep(0.5)
+    raise TimeoutError(f"the worker is not idle: {active}")
+
+
 if __name__ == "__main__":
     worker = subprocess.Popen(
         [sys.executable, "-B", "-m", "celery", "-q", "-A", "celery_jobs", "worker", "-c", "2"],
@@ -40,6 +50,7 @@ if __name__ == "__main__":
     )
     try:
         accepted = produce()
+        await_idle_worker()
     finally:
         worker.terminate()
         worker.wait()

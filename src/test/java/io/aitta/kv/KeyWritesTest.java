@@ -250,7 +250,7 @@ class KeyWritesTest {
     }
 
     @Test
-    void aRejectedWriteIsNotRememberedSoItsRetryMayBeAccepted() {
+    void theRetryOfARejectedWriteIsRejectedEvenIfItWouldSucceedNow() {
         var stamp = io.aitta.proto.record.v1.SessionStamp.newBuilder()
                 .setClientId(bytes("c"))
                 .setSequence(1)
@@ -259,9 +259,11 @@ class KeyWritesTest {
         apply(1, Operations.set(bytes("k"), bytes("x"), null));
         assertThat(apply(2, increment).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
         apply(3, Operations.set(bytes("k"), bytes("1"), null));
-        assertThat(apply(4, increment).getIncrement().getValue()).isEqualTo(2);
-        assertThat(apply(5, increment).getIncrement().getValue())
-                .as("and then once only")
+        assertThat(apply(4, increment).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
+        var next = TestOperations.increment(
+                bytes("k"), 1, 0, stamp.toBuilder().setSequence(2).build());
+        assertThat(apply(5, next).getIncrement().getValue())
+                .as("the retry has changed nothing")
                 .isEqualTo(2);
     }
 

@@ -82,7 +82,7 @@ class CheckCommandTest extends SingleNodeFixture {
                         "responded":true,"epoch":"50","clock_ahead_millis":"-3","clock_uncertainty_millis":"1",\
                         "disks":[{"path":"/data","free_bytes":"5","total_bytes":"10","reserve_bytes":"0","full":false}],\
                         "release":"","certificates":[],"heap_live_bytes":"0","heap_max_bytes":"0","fenced":false,\
-                        "long_gc_pause_millis":"0"}],\
+                        "long_gc_pause_millis":"0","clock_error_millis":"0","time_doubt_millis":"0"}],\
                         "absent_zones":[],"counts":{"nodes":1,"nodes_up":0,"nodes_down":0,"nodes_in_maintenance":0,\
                         "total":{"partitions":{"data":1,"internal":1},"replicas":6,"replicas_down":0},"tables":{}}}
                         """);

@@ -49,6 +49,9 @@ final class ShellNetwork {
 
         /** The ports of the receiver that a firewall has closed to the sender. Also in the quiet phase. */
         final Set<Port> closed = EnumSet.noneOf(Port.class);
+
+        /** Whether a cut has dropped a message, and the data connection has yet to break for it. */
+        boolean owesReset;
     }
 
     private final ShellWorld world;
@@ -179,7 +182,9 @@ final class ShellNetwork {
             var link = links.get(self, to);
             int jitter = link.random.nextInt(world.isQuiet() || link.random.nextInt(50) > 0 ? 500_000 : 60_000_000);
             world.links.sendInOrder(self, to, world.distanceNanos + 50_000 + jitter, () -> {
-                if (!isCut(self, to)) {
+                if (isCut(self, to)) {
+                    link.owesReset = true;
+                } else {
                     world.node(to).process().ifPresent(process -> arrive.accept(process.network));
                 }
             });
@@ -197,11 +202,24 @@ final class ShellNetwork {
                 var sender = other.process().orElseThrow().health;
                 link.silentNanos = 0;
                 health.heard(other.id, sender.process(), sender.heartbeatFor(self));
+                reportDrops(other, link);
             } else if (link.silentNanos < DETECTION) {
                 link.silentNanos += HEARTBEAT;
                 if (link.silentNanos >= DETECTION) {
                     lose(other.id);
                 }
+            }
+        }
+
+        /**
+         * A real connection loses no message without breaking ({@link DataTransport}), and a lane relies on that to resend a
+         * batch before its deadline. Safety must not, so a short cut stays unreported until the quiet phase.
+         */
+        private void reportDrops(ShellNode sender, Link link) {
+            if (link.owesReset && world.isQuiet()) {
+                link.owesReset = false;
+                resetData(sender.id);
+                sender.process().orElseThrow().network.resetData(self);
             }
         }
 

@@ -14,6 +14,7 @@ import io.aitta.common.NodeId;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RequestId;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -122,6 +123,31 @@ class ShellSimulationTest {
             world.clocks.stepAll(-Duration.ofDays(1).toMillis());
             world.until(world.time.nanos() + SECONDS.toNanos(70));
             assertThat(store.applyState().hasRequestWindows()).isFalse();
+        }
+    }
+
+    @Test
+    void aLostResponseHoldsUpItsLaneOnlyUntilTheConnectionBreaks() {
+        try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
+            world.nodes().forEach(ShellNode::start);
+            world.await("there is a primary", SECONDS.toNanos(20), () -> world.primary()
+                    .isPresent());
+            world.until(world.time.nanos() + SECONDS.toNanos(2));
+            var primary = world.primary().orElseThrow();
+            var other =
+                    world.nodes().stream().filter(n -> n != primary).findFirst().orElseThrow();
+            var key = ByteString.copyFromUtf8("k");
+            var write = Write.toKeys(other.ownerOf("k"), KeySlots.of(List.of(key)), Operations.delete(key, null));
+            var replies = new ArrayList<WriteReply>();
+
+            world.links.cut(primary.id, other.id, SECONDS.toNanos(1));
+            other.process().orElseThrow().write(write, SECONDS.toNanos(30), replies::add);
+            world.until(world.time.nanos() + MILLISECONDS.toNanos(100));
+            world.stopFaults();
+            other.process().orElseThrow().write(write, SECONDS.toNanos(1), replies::add);
+            world.until(world.time.nanos() + SECONDS.toNanos(2));
+
+            assertThat(replies).hasSize(2).hasOnlyElementsOfType(WriteReply.Done.class);
         }
     }
 

@@ -21,7 +21,6 @@ import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.redis.pubsub.PubSub;
 import io.aitta.storage.rocksdb.Store;
-import java.time.Duration;
 import java.util.OptionalLong;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -124,8 +123,6 @@ public record DataPlane(
 
     private static RaftTransport startRaft(Environment environment) {
         var resources = environment.resources();
-        var system = environment.system();
-        var threads = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
         var raft = new RaftTransport(
                 environment.self(),
                 resources.replicas(),
@@ -135,8 +132,7 @@ public record DataPlane(
                 resources.roundTrips(),
                 resources.disks(),
                 environment.health()::nodes,
-                environment.network()::send,
-                task -> system.scheduler().scheduleOnce(Duration.ofMillis(1), task, threads));
+                environment.network()::send);
         raft.start(environment.health(), environment.network());
         environment.disk().onSpaceChecked(raft::report);
         return raft;

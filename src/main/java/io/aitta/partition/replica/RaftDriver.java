@@ -16,7 +16,6 @@ import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
-import io.aitta.raft.PeerMessage;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Ready;
 import io.aitta.raft.Status;
@@ -99,11 +98,6 @@ final class RaftDriver {
 
     /** @param after runs when the events are durable and all effects are done */
     LogAction carryOut(Ready ready, Runnable after) {
-        return carryOut(ready, false, after);
-    }
-
-    /** @param isByTimer whether Raft's timer has caused the step, so that no client waits for its empty appends */
-    private LogAction carryOut(Ready ready, boolean isByTimer, Runnable after) {
         for (var effect : ready.before()) {
             Invariant.check(
                     !(effect instanceof Effect.InstallSnapshot),
@@ -111,7 +105,7 @@ final class RaftDriver {
             effects.perform(effect);
         }
         publisher.publishNewPrimary();
-        send(ready.early(), isByTimer);
+        send(ready.early());
         if (ready.events().isEmpty()) {
             finish(ready);
             publish();
@@ -127,23 +121,17 @@ final class RaftDriver {
     }
 
     private void finish(Ready ready) {
-        send(ready.late(), false);
+        send(ready.late());
         for (var change : ready.roleChanges()) {
             roleLog.add(id, change);
         }
         ready.effects().forEach(effects::perform);
     }
 
-    private void send(List<Ready.Outgoing> messages, boolean isByTimer) {
+    private void send(List<Ready.Outgoing> messages) {
         publisher.revokeLease();
         for (var outgoing : messages) {
-            if (isByTimer
-                    && outgoing.message() instanceof PeerMessage.Append append
-                    && append.entries().isEmpty()) {
-                transport.postNotice(id, outgoing.to(), append);
-            } else {
-                transport.post(id, outgoing.to(), outgoing.message());
-            }
+            transport.post(id, outgoing.to(), outgoing.message());
         }
     }
 
@@ -190,9 +178,7 @@ final class RaftDriver {
                 && (isFenced.getAsBoolean()
                         || !local.electionTicket.tryStart(
                                 raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE))));
-        return mustWait
-                ? LogAction.DONE
-                : carryOut(raft.decide(new Input.WakeUp(due), local.nowNanos()), true, () -> {});
+        return mustWait ? LogAction.DONE : decide(new Input.WakeUp(due));
     }
 
     void checkLocks() {

@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
@@ -42,9 +41,6 @@ public final class RaftTransport {
      */
     private static final long MAX_HOLD_MILLIS = 2_000;
 
-    /** A notice waits for another message only if one was sent to its node within this time. */
-    static final long BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(15);
-
     private final NodeId self;
     private final LocalReplicas replicas;
     private final Participation participation;
@@ -54,27 +50,13 @@ public final class RaftTransport {
     private final DiskSpaceTracker disks;
     private final Supplier<Set<NodeId>> nodes;
     private final BiConsumer<NodeId, MessageBatch> network;
-    private final Executor soon;
 
     @GuardedBy("this")
     private final Map<NodeId, List<Envelope>> outbox = new HashMap<>();
 
-    /** By node, the notices that wait for another message. They precede the node's later messages. */
-    @GuardedBy("this")
-    private final Map<NodeId, List<Envelope>> notices = new HashMap<>();
-
-    @GuardedBy("this")
-    private final Map<NodeId, Long> sentAtNanos = new HashMap<>();
-
-    @GuardedBy("this")
-    private boolean areNoticesScheduled;
-
     private final Runnable flush = this::flush;
 
-    /**
-     * @param network sends a message to another node, best effort; never blocks
-     * @param soon runs a task within about 20 ms
-     */
+    /** @param network sends a message to another node, best effort; never blocks */
     public RaftTransport(
             NodeId self,
             LocalReplicas replicas,
@@ -84,8 +66,7 @@ public final class RaftTransport {
             RoundTrips roundTrips,
             DiskSpaceTracker disks,
             Supplier<Set<NodeId>> nodes,
-            BiConsumer<NodeId, MessageBatch> network,
-            Executor soon) {
+            BiConsumer<NodeId, MessageBatch> network) {
         this.self = self;
         this.replicas = replicas;
         this.participation = participation;
@@ -95,7 +76,6 @@ public final class RaftTransport {
         this.disks = disks;
         this.nodes = nodes;
         this.network = network;
-        this.soon = soon;
     }
 
     /** Starts the connections, and from now on tells the replicas when the health of a node changes. */
@@ -126,55 +106,16 @@ public final class RaftTransport {
      * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (!isSilent(partition)) {
-            outboxOf(to).add(new Envelope(partition, message));
-            Round.atEnd(flush);
+        if (stalls.isStalled(partition) || participation.isSuspended() || participation.isFenced()) {
+            return;
         }
-    }
-
-    /**
-     * Like {@link #post}, for a message that is not urgent, such as a commit notice. While other messages flow to the
-     * node, the notice joins the next batch. So many partitions with few writes each do not double a node's batches.
-     */
-    synchronized void postNotice(PartitionId partition, NodeId to, PeerMessage message) {
-        Long sentAt = sentAtNanos.get(to);
-        if (sentAt == null || clock.nanos() - sentAt >= BUSY_NANOS || outbox.containsKey(to)) {
-            post(partition, to, message);
-        } else if (!isSilent(partition)) {
-            notices.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
-            if (!areNoticesScheduled) {
-                areNoticesScheduled = true;
-                soon.execute(this::flushNotices);
-            }
-        }
-    }
-
-    private boolean isSilent(PartitionId partition) {
-        return stalls.isStalled(partition) || participation.isSuspended() || participation.isFenced();
-    }
-
-    @GuardedBy("this")
-    private List<Envelope> outboxOf(NodeId node) {
-        List<Envelope> waiting = notices.remove(node);
-        return outbox.computeIfAbsent(node, first -> waiting == null ? new ArrayList<>() : waiting);
-    }
-
-    private synchronized void flushNotices() {
-        areNoticesScheduled = false;
-        try {
-            notices.forEach(this::send);
-        } finally {
-            notices.clear();
-        }
+        outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
+        Round.atEnd(flush);
     }
 
     private synchronized void flush() {
         try {
-            long now = clock.nanos();
-            for (var batch : outbox.entrySet()) {
-                sentAtNanos.put(batch.getKey(), now);
-                send(batch.getKey(), batch.getValue());
-            }
+            outbox.forEach(this::send);
         } finally {
             outbox.clear();
         }
@@ -219,7 +160,6 @@ public final class RaftTransport {
     /** Broadcasts this node's disk space level and clock. Call this at least once a second. */
     public synchronized void report(DiskSpace space) {
         disks.heard(self, space);
-        sentAtNanos.keySet().retainAll(nodes.get());
         nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));
     }
 

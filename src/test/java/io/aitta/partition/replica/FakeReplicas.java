@@ -22,7 +22,6 @@ import io.aitta.storage.rocksdb.DiskLatency;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestInbox;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -77,11 +76,6 @@ public final class FakeReplicas {
     }
 
     static RaftTransport transport(NodeId self, NodeResources node, BiConsumer<NodeId, MessageBatch> network) {
-        return transport(self, node, network, Runnable::run);
-    }
-
-    static RaftTransport transport(
-            NodeId self, NodeResources node, BiConsumer<NodeId, MessageBatch> network, Executor soon) {
         return new RaftTransport(
                 self,
                 node.replicas(),
@@ -91,8 +85,7 @@ public final class FakeReplicas {
                 node.roundTrips(),
                 node.disks(),
                 Set::of,
-                network,
-                soon);
+                network);
     }
 
     /** Returns a replica whose binlog is not open, and that its node does not know until {@link #register}. */

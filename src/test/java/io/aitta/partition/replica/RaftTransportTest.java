@@ -11,7 +11,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Round;
 import io.aitta.partition.transport.MessageBatch;
-import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.PeerCodec;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -24,11 +23,8 @@ import org.junit.jupiter.api.Test;
 
 class RaftTransportTest {
     private final List<MessageBatch> sent = new ArrayList<>();
-    private final List<Runnable> timers = new ArrayList<>();
-    private long nanos = 1;
-    private final NodeResources resources = FakeReplicas.node(new NodeClock(() -> 1, () -> nanos));
-    private final RaftTransport transport =
-            FakeReplicas.transport(N1, resources, (to, one) -> sent.add(one), timers::add);
+    private final NodeResources resources = FakeReplicas.node();
+    private final RaftTransport transport = FakeReplicas.transport(N1, resources, (to, one) -> sent.add(one));
 
     @Test
     void eachNodeGetsOneMessageForAllPartitionsAtTheEndOfARound() {
@@ -41,41 +37,6 @@ class RaftTransportTest {
         assertThat(sent)
                 .extracting(MessageBatch::to, RaftTransportTest::partitions)
                 .containsExactlyInAnyOrder(tuple(N2, List.of(0, 2)), tuple(N3, List.of(1)));
-    }
-
-    @Test
-    void noticesToABusyNodeJoinItsNextBatchInOrder() {
-        post(0, N2, 10);
-        notice(1, N2);
-        notice(2, N2);
-        post(3, N3, 10);
-        post(1, N2, 10);
-        timers.forEach(Runnable::run);
-
-        assertThat(sent)
-                .extracting(RaftTransportTest::partitions)
-                .containsExactly(List.of(0), List.of(3), List.of(1, 2, 1));
-    }
-
-    @Test
-    void noticesThatNoMessageFollowsShareOneTimerAndOneBatch() {
-        post(0, N2, 10);
-        notice(1, N2);
-        notice(2, N2);
-
-        assertThat(timers).hasSize(1);
-        timers.get(0).run();
-        assertThat(sent).extracting(RaftTransportTest::partitions).containsExactly(List.of(0), List.of(1, 2));
-    }
-
-    @Test
-    void aNoticeToAnIdleNodeDoesNotWait() {
-        post(0, N2, 10);
-        nanos += RaftTransport.BUSY_NANOS;
-        notice(0, N2);
-
-        assertThat(sent).hasSize(2);
-        assertThat(timers).isEmpty();
     }
 
     @Test
@@ -125,12 +86,6 @@ class RaftTransportTest {
         var entries = List.of(new Entry(none.next(), term, new Command.Data(new byte[bytes])));
         var append = new PeerMessage.Append(term, 0, 0, none, none, Term.ZERO, entries, none);
         transport.post(new PartitionId("t", 1, partition), to, append);
-    }
-
-    private void notice(int partition, NodeId to) {
-        var none = LogIndex.ZERO;
-        var append = new PeerMessage.Append(new Term(1), 0, 0, none, none, Term.ZERO, List.of(), none);
-        transport.postNotice(new PartitionId("t", 1, partition), to, append);
     }
 
     private static List<Integer> partitions(MessageBatch batch) {

@@ -10,7 +10,7 @@ import com.google.rpc.Status;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Strings;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CallError;

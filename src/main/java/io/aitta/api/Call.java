@@ -3,7 +3,7 @@ package io.aitta.api;
 import com.google.common.primitives.Ints;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.OutsideText;
-import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.Write;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.Principal;
@@ -26,7 +26,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * @param caller owns the call's scripts, limits their keys, and decides which tables a response names; by default, a
  *     caller without any permission
  * @param connection an id shared by all calls whose writes must stay in order: see
- *     {@link PartitionAccess.Write#connection}
+ *     {@link Write#connection}
  * @param clientVersion the cluster version whose streams the client understands, from the metadata
  *     {@code aitta-cluster-version}; 0 if it has sent none
  * @param isInStream whether the call is one of a streaming session, whose later calls may be in progress too
@@ -73,8 +73,8 @@ public record Call(
     }
 
     /** Returns the writes tagged with this call's {@link #connection}, which keeps them in order with its others. */
-    public List<PartitionAccess.Write> inOrder(List<PartitionAccess.Write> writes) {
-        var marked = new ArrayList<PartitionAccess.Write>(writes.size());
+    public List<Write> inOrder(List<Write> writes) {
+        var marked = new ArrayList<Write>(writes.size());
         writes.forEach(write -> marked.add(write.from(connection)));
         return marked;
     }

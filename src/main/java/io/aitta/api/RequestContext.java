@@ -14,7 +14,7 @@ import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.UsedKeys;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.metrics.RequestMetrics;
 import io.aitta.platform.metrics.RoutingSample;
 import io.aitta.platform.metrics.SlowLog;

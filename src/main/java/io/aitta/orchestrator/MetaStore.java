@@ -5,11 +5,12 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.Exceptions;
 import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.EpochRecord;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -189,7 +190,7 @@ record MetaStore(PartitionAccess access, LongSupplier timeoutNanos) {
         }
         byte[] operation =
                 Operation.newBuilder().setTransaction(transaction).build().toByteArray();
-        return access.write(PartitionId.META, operation, PartitionAccess.Acknowledgement.QUORUM, deadline())
+        return access.write(PartitionId.META, operation, Acknowledgement.QUORUM, deadline())
                 .thenApply(MetaStore::written)
                 .exceptionally(failure -> new Written.Unknown(describe(failure)));
     }

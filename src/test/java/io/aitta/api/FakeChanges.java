@@ -7,7 +7,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Split;

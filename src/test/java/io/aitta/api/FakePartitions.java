@@ -8,9 +8,20 @@ import io.aitta.kv.DividedRead;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.binlog.ChangeLog;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.ChangesReply;
+import io.aitta.partition.replica.requests.CountReply;
+import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.ScanQuery;
+import io.aitta.partition.replica.requests.ScanReply;
+import io.aitta.partition.replica.requests.Wait;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -93,7 +104,7 @@ public final class FakePartitions implements PartitionAccess {
 
     @Override
     public Wait await(
-            PartitionAccess.Write command,
+            io.aitta.partition.replica.requests.Write command,
             Supplier<DividedRead> precheck,
             long deadlineNanos,
             Consumer<WriteReply> observer) {
@@ -133,7 +144,7 @@ public final class FakePartitions implements PartitionAccess {
 
     @Override
     public void write(
-            List<PartitionAccess.Write> all,
+            List<io.aitta.partition.replica.requests.Write> all,
             Acknowledgement acknowledgement,
             long deadlineNanos,
             WritePolicy policy,

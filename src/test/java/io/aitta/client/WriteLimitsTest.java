@@ -9,8 +9,8 @@ import io.aitta.client.AittaException.Rejected;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.SessionTable;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.platform.security.AuditLog;
@@ -55,7 +55,7 @@ class WriteLimitsTest {
             new GrpcSettings(0, 4096, Duration.ofSeconds(5), Duration.ofSeconds(60), Duration.ofMinutes(2), 9 << 20);
     private static final PartitionId PARTITION = new PartitionId("default", 1, 0);
 
-    private static final WriteReply OVERLOADED = new PartitionAccess.Rejection(ErrorReason.OVERLOADED, "full");
+    private static final WriteReply OVERLOADED = new Rejection(ErrorReason.OVERLOADED, "full");
 
     /** Three times the outcomes that a partition keeps for one session. */
     private static final int BURST = 3 * 4_096;
@@ -291,7 +291,7 @@ class WriteLimitsTest {
                     .write(
                             PARTITION,
                             Operations.set(utf8("x"), utf8("1"), stamp),
-                            PartitionAccess.Acknowledgement.QUORUM,
+                            io.aitta.partition.replica.requests.Acknowledgement.QUORUM,
                             0)
                     .toCompletableFuture()
                     .join();

@@ -7,7 +7,7 @@ import com.google.common.reflect.Reflection;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.raft.Term;

@@ -12,14 +12,15 @@ import io.aitta.common.SlotMap;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.types.Value;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.SpanningReply;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.SpanningReply;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -50,7 +51,7 @@ public sealed interface PartitionRequest<R extends Message> {
      */
     record Write<R extends Message>(
             Target target,
-            PartitionAccess.Write content,
+            io.aitta.partition.replica.requests.Write content,
             Acknowledgement acknowledgement,
             Outcome onlyOrdered,
             BiFunction<ResponseHeader, Outcome, R> toResponse)
@@ -64,7 +65,7 @@ public sealed interface PartitionRequest<R extends Message> {
         private CompletionStage<R> sendToLane(PartitionAccess partitions, Call call) {
             call.context().setWrite(target.partition(), content.operation());
             call.context().setSlots(content.slots());
-            var response = new CompletableFuture<PartitionAccess.Response>();
+            var response = new CompletableFuture<Response>();
             var write = content.from(call.connection());
             partitions.write(
                     List.of(write), acknowledgement, call.deadlineNanos(), WritePolicy.FAIL_FAST, response::complete);

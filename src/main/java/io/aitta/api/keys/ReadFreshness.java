@@ -4,7 +4,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.ApiEnums;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;

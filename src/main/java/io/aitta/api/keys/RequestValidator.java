@@ -6,7 +6,7 @@ import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
 import io.aitta.common.Names;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TableSettings;

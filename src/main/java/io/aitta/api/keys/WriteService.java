@@ -13,7 +13,7 @@ import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;

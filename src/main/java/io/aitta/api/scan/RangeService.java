@@ -16,9 +16,10 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Response;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Response;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
@@ -84,8 +85,7 @@ public record RangeService(
                 id.addTo(Operation.newBuilder().setRedis(query), key), RequestValidator.stamp(header, 0));
         var writes = call.inOrder(List.of(table.write(key, operation)));
         return keys.awaitTransactions()
-                .thenCompose(applied ->
-                        partitions.writeAll(writes, PartitionAccess.Acknowledgement.QUORUM, call.deadlineNanos()))
+                .thenCompose(applied -> partitions.writeAll(writes, Acknowledgement.QUORUM, call.deadlineNanos()))
                 .thenApply(done -> {
                     var reply = PartitionRequest.outcome(done.get(0).reply(), Outcome.getDefaultInstance(), call)
                             .getRedis();

@@ -6,7 +6,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Seals;
-import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;
@@ -84,7 +84,7 @@ final class WatchLocator {
     }
 
     /** Converts a partition's rejection to the error with which the watch fails. */
-    ApiException error(PartitionAccess.Rejection rejection) {
+    ApiException error(Rejection rejection) {
         if (routing.now().successorOf(table).isPresent()) {
             return ApiException.of(
                             ErrorReason.TABLE_NOT_FOUND,

@@ -1,6 +1,6 @@
 package io.aitta.partition.load;
 
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.proto.v1.ErrorReason;
 
 /** A step of a load was rejected, or its outcome is unknown. Every step may be repeated. */

@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
-import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.ReadLevel;
 import java.util.Optional;
 import java.util.function.Consumer;
 

@@ -9,7 +9,7 @@ import io.aitta.kv.LockWaits;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.kv.rows.DecodedEntry;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.Split;

@@ -5,7 +5,7 @@ import io.aitta.kv.ReadTime;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Rows;

@@ -17,7 +17,7 @@ import io.aitta.partition.replica.ReplicaState.Running;
 import io.aitta.partition.replica.flow.QueueMemory;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WritePacer;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.RoundTrips;

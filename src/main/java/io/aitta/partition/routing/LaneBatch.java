@@ -2,7 +2,7 @@ package io.aitta.partition.routing;
 
 import io.aitta.common.Invariant;
 import io.aitta.kv.Deferral;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.WriteReply;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

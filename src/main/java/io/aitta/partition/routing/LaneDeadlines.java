@@ -2,8 +2,8 @@ package io.aitta.partition.routing;
 
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.TimeLimit;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.aitta.partition.routing;
 
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.requests.PartitionAccess.Response;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.WriteReply;
 import java.util.function.Consumer;
 import java.util.function.Function;
 

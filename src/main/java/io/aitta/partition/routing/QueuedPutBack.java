@@ -1,9 +1,9 @@
 package io.aitta.partition.routing;
 
 import io.aitta.kv.CommandTable;
-import io.aitta.partition.replica.requests.PartitionAccess.Response;
-import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.v1.RedisReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -5,9 +5,9 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.common.Invariant;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
-import io.aitta.partition.replica.requests.PartitionAccess.Response;
-import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Waiting;
 import java.util.function.Consumer;
@@ -138,7 +138,7 @@ final class QueuedWait extends QueuedWrite {
 
     // ---- events from the caller ---------------------------------------------------------------------------------
 
-    /** See {@link io.aitta.partition.replica.requests.PartitionAccess.Wait#cancel}. Only the first call has an effect. */
+    /** See {@link io.aitta.partition.replica.requests.Wait#cancel}. Only the first call has an effect. */
     void cancel(long cancelDeadlineNanos) {
         if (intent == Intent.WAIT) {
             intent = Intent.CANCEL;
@@ -149,7 +149,7 @@ final class QueuedWait extends QueuedWrite {
         }
     }
 
-    /** See {@link io.aitta.partition.replica.requests.PartitionAccess.Wait#abandon}. */
+    /** See {@link io.aitta.partition.replica.requests.Wait#abandon}. */
     void abandon(long cancelDeadlineNanos, TableLanes table) {
         cancel(cancelDeadlineNanos);
         intent = Intent.ABANDON;

@@ -4,7 +4,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.binlog.ChangeLog;
-import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.Rejection;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 
@@ -41,7 +41,7 @@ public interface ChangeAccess {
          * while, no replica that receives new entries could be reached; NO_PRIMARY if there was no primary, or the
          * changes could not be read.
          */
-        record Rejected(PartitionAccess.Rejection rejection) implements Response {}
+        record Rejected(Rejection rejection) implements Response {}
     }
 
     /** A request in progress. */

@@ -22,11 +22,12 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
+import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.SearchReply;
+import io.aitta.partition.replica.requests.Write;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.GetOperation;
@@ -298,7 +299,7 @@ public record RedisCalls(
                 .send(partitions, call);
     }
 
-    private CompletionStage<ExecuteResponse> write(Target target, PartitionAccess.Write write, Call call) {
+    private CompletionStage<ExecuteResponse> write(Target target, Write write, Call call) {
         var delivered = new AtomicReference<CompletableFuture<?>>();
         return new PartitionRequest.Write<>(
                         target, write, Acknowledgement.QUORUM, Outcome.getDefaultInstance(), (header, outcome) -> {

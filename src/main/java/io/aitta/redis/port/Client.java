@@ -7,7 +7,7 @@ import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
 import io.aitta.common.PartitionId;
 import io.aitta.common.keys.KeyPrefixes;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;

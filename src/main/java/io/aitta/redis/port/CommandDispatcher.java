@@ -6,7 +6,7 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.TableNames;
 import io.aitta.common.KeyHash;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.metrics.RequestMetrics;
 import io.aitta.platform.metrics.RequestMetrics.Kind;
 import io.aitta.proto.v1.ErrorReason;

@@ -6,7 +6,7 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;

@@ -1,7 +1,7 @@
 package io.aitta.redis.port;
 
 import io.aitta.api.ApiException;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Principal;
 import io.aitta.redis.commands.Numbers;

@@ -1,9 +1,9 @@
 package io.aitta.redis.port;
 
 import io.aitta.api.ApiException;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.SearchReply;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.commands.RedisException;
 import java.util.ArrayList;

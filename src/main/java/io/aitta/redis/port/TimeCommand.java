@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.LogClock;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.redis.DataCommands;

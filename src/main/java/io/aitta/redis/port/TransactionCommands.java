@@ -3,7 +3,7 @@ package io.aitta.redis.port;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.Principal;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RedisRequest;

@@ -7,7 +7,7 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.kv.Blocking;
-import io.aitta.partition.replica.requests.PartitionAccess.Wait;
+import io.aitta.partition.replica.requests.Wait;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.redis.DataCommands;

@@ -17,7 +17,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.ErrorReason;

@@ -19,7 +19,7 @@ import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.common.NewTables;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.Position;

@@ -12,7 +12,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.StreamReader;
 import io.aitta.kv.types.Value;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTimeRequest;

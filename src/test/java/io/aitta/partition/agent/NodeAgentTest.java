@@ -13,7 +13,7 @@ import io.aitta.partition.replica.Assignments;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.metrics.SlowRequest;
 import io.aitta.platform.metrics.WriteStages;
 import io.aitta.proto.record.v1.NodeQuery;

@@ -7,8 +7,8 @@ import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.Assignments;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.storage.rocksdb.Planted;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,7 +68,7 @@ class ReplicaDigesterTest {
                 .write(P, Digest.marker(comparison), Acknowledgement.QUORUM, System.nanoTime() + LIMIT.toNanos())
                 .toCompletableFuture()
                 .join();
-        assertThat(response).isInstanceOf(PartitionAccess.WriteReply.Done.class);
+        assertThat(response).isInstanceOf(WriteReply.Done.class);
     }
 
     @Test

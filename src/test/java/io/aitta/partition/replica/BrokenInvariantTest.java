@@ -7,7 +7,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.partition.agent.NodeAgentClient;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Term;

@@ -13,9 +13,12 @@ import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.host.ExpirySweeper;
 import io.aitta.partition.replica.host.SweeperSettings;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
@@ -262,7 +265,7 @@ class ExpirySweeperTest {
 
         @Override
         public void write(
-                List<PartitionAccess.Write> all,
+                List<Write> all,
                 Acknowledgement acknowledgement,
                 long deadlineNanos,
                 WritePolicy policy,

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.host.PrimaryTransfer;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.platform.health.Fault;
 import io.aitta.topology.Topology;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@ import static io.aitta.partition.replica.FakeStore.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;

@@ -22,10 +22,10 @@ import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.remote.RequestTransport;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.GetReply;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.routing.PartitionRouter;
@@ -311,7 +311,7 @@ public final class LiveNode implements AutoCloseable {
                 .toCompletableFuture()
                 .orTimeout(30, TimeUnit.SECONDS)
                 .join();
-        if (!(response instanceof PartitionAccess.WriteReply.Done done)) {
+        if (!(response instanceof WriteReply.Done done)) {
             throw new AssertionError(response);
         }
         // A primary acknowledges a write shortly before it publishes its new status.

@@ -3,7 +3,7 @@ package io.aitta.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Input;
 import io.aitta.raft.Status;

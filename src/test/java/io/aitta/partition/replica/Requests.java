@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

@@ -11,14 +11,13 @@ import io.aitta.history.Operation;
 import io.aitta.history.Response;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TestOperations;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.GetReply;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.Condition;
@@ -375,7 +374,7 @@ final class ShellClient {
         end(call);
     }
 
-    private void rejected(int call, PartitionAccess.Rejection rejection) {
+    private void rejected(int call, Rejection rejection) {
         world.history.fail(call);
         end(call);
         if (mustSucceed && rejection.reason() != ErrorReason.OVERLOADED) {

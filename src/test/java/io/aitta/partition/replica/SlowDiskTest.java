@@ -7,12 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Operations;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
@@ -143,7 +143,7 @@ class SlowDiskTest extends LiveGroup {
         var set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[4]), null);
         var response = new CompletableFuture<WriteReply>();
         node.router.write(
-                List.of(PartitionAccess.Write.toKeys(P, -1, set)),
+                List.of(Write.toKeys(P, -1, set)),
                 Acknowledgement.QUORUM,
                 System.nanoTime() + TimeUnit.SECONDS.toNanos(30),
                 WritePolicy.KEEP_TRYING,

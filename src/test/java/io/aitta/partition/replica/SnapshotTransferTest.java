@@ -6,7 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.agent.NodeAgentClient;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.transport.DataTransport;

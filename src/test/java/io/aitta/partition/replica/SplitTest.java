@@ -4,7 +4,7 @@ import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;

@@ -6,10 +6,10 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.space.RequestWatch;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.raft.Entry;
 import java.lang.management.ManagementFactory;
@@ -75,7 +75,7 @@ class StuckPrimaryTest extends LiveGroup {
     private static CompletableFuture<WriteReply.Done> write(LiveNode node, byte[] operation) {
         var response = new CompletableFuture<WriteReply>();
         node.router.write(
-                List.of(PartitionAccess.Write.toKeys(P, -1, operation)),
+                List.of(Write.toKeys(P, -1, operation)),
                 Acknowledgement.QUORUM,
                 System.nanoTime() + TimeUnit.SECONDS.toNanos(90),
                 WritePolicy.KEEP_TRYING,

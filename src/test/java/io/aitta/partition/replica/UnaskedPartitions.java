@@ -3,8 +3,20 @@ package io.aitta.partition.replica;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.ChangesReply;
+import io.aitta.partition.replica.requests.CountReply;
+import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.ScanQuery;
+import io.aitta.partition.replica.requests.ScanReply;
+import io.aitta.partition.replica.requests.Wait;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -24,16 +36,13 @@ public abstract class UnaskedPartitions implements PartitionAccess {
 
     @Override
     public Wait await(
-            PartitionAccess.Write command,
-            Supplier<DividedRead> precheck,
-            long deadlineNanos,
-            Consumer<WriteReply> observer) {
+            Write command, Supplier<DividedRead> precheck, long deadlineNanos, Consumer<WriteReply> observer) {
         throw unexpected("waits");
     }
 
     @Override
     public void write(
-            List<PartitionAccess.Write> all,
+            List<Write> all,
             Acknowledgement acknowledgement,
             long deadlineNanos,
             WritePolicy policy,

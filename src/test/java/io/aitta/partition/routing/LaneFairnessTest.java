@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
 import io.aitta.kv.Commands;
-import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
 import io.aitta.redis.DataCommands;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

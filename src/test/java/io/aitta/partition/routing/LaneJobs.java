@@ -4,11 +4,11 @@ import static io.aitta.partition.routing.LaneWorld.FIRST;
 
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryPartition;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.Wait;
-import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.Wait;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Effects;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.kv.Commands;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Outcome;

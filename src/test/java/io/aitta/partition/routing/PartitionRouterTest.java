@@ -22,15 +22,16 @@ import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.reads.SnapshotId;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.ScanQuery;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WritePolicy;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.platform.health.FakeHealth;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -78,11 +79,11 @@ class PartitionRouterTest {
     private final Responses responses = new Responses();
 
     /** Collects the responses to each position of a call, so that duplicates are found. */
-    private static final class Responses implements Consumer<PartitionAccess.Response> {
+    private static final class Responses implements Consumer<Response> {
         private final Map<Integer, List<WriteReply>> byPosition = new ConcurrentHashMap<>();
 
         @Override
-        public void accept(PartitionAccess.Response response) {
+        public void accept(Response response) {
             byPosition.merge(response.position(), List.of(response.reply()), (old, more) -> {
                 var both = new ArrayList<>(old);
                 both.addAll(more);
@@ -256,8 +257,8 @@ class PartitionRouterTest {
     @Test
     void aScriptIsResentAfterItsDeadlineWithoutTheTimedOutWritesOfOtherCallers() {
         placements.primary = Optional.of(N2);
-        var script = new PartitionAccess.Write(PARTITION, null, false, key("script"), 0, 1);
-        var other = PartitionAccess.Write.toPartition(PARTITION, key("other"));
+        var script = new Write(PARTITION, null, false, key("script"), 0, 1);
+        var other = Write.toPartition(PARTITION, key("other"));
         var ofOther = new Responses();
         long deadline = deadline(Duration.ofSeconds(1));
         Round.run(() -> {
@@ -304,7 +305,7 @@ class PartitionRouterTest {
     @Test
     void aFailingObserverDoesNotBlockOtherResponses() {
         placements.primary = Optional.of(N2);
-        Consumer<PartitionAccess.Response> failing = response -> {
+        Consumer<Response> failing = response -> {
             responses.accept(response);
             throw new IllegalStateException("on purpose");
         };
@@ -620,9 +621,9 @@ class PartitionRouterTest {
             List<byte[]> operations,
             Acknowledgement acknowledgement,
             long deadlineNanos,
-            Consumer<PartitionAccess.Response> observer) {
+            Consumer<Response> observer) {
         var writes = operations.stream()
-                .map(operation -> PartitionAccess.Write.toPartition(partition, operation))
+                .map(operation -> Write.toPartition(partition, operation))
                 .toList();
         router.write(writes, acknowledgement, deadlineNanos, WritePolicy.FAIL_FAST, observer);
     }
@@ -708,6 +709,6 @@ class PartitionRouterTest {
     }
 
     private static WriteReply rejected(ErrorReason reason, String message) {
-        return new PartitionAccess.Rejection(reason, message);
+        return new Rejection(reason, message);
     }
 }

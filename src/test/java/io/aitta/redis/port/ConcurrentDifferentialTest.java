@@ -7,7 +7,7 @@ import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
 import io.aitta.history.RedisHistory.Clocks;
 import io.aitta.history.RedisWorkload;
-import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.io.IOException;

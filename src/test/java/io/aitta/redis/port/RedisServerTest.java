@@ -12,12 +12,12 @@ import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Verdict;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.CountReply;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.ScanReply;
+import io.aitta.partition.replica.requests.Wait;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.config.RedisSettings;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.record.v1.Operation;
@@ -363,7 +363,7 @@ class RedisServerTest {
             var arrived = new CompletableFuture<Void>();
             stalled.partitions.onAwait = observer -> {
                 arrived.complete(null);
-                return new PartitionAccess.Wait() {
+                return new Wait() {
                     @Override
                     public boolean hasBegun() {
                         return false;

@@ -5,7 +5,7 @@ import static io.aitta.redis.port.RedisNodeFixture.send;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.FakeTopology;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
 import io.aitta.kv.Seals;
-import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SealLevel;

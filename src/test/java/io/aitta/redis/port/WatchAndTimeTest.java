@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.FakeTopology;
 import io.aitta.common.Release;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Topology;

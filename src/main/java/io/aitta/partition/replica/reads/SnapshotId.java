@@ -2,7 +2,7 @@ package io.aitta.partition.replica.reads;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
-import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RunRequest;
 import java.util.ArrayList;

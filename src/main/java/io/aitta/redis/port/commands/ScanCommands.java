@@ -10,7 +10,7 @@ import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.ValueTypes;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.commands.Glob;
 import io.aitta.redis.commands.RedisException;

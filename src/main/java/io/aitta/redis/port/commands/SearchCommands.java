@@ -2,9 +2,9 @@ package io.aitta.redis.port.commands;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.partition.replica.requests.SearchReply;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.commands.RedisException;

@@ -1,7 +1,7 @@
 package io.aitta.redis.port.commands;
 
 import io.aitta.common.NumberedDatabases;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.Role;
 import io.aitta.redis.port.ConnectionCommands;
 import io.aitta.redis.port.Databases;

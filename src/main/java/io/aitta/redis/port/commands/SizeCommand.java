@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.scan.SlotReader;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.port.Plan;
 import io.aitta.redis.port.Reply;

@@ -9,7 +9,7 @@ import io.aitta.common.HostPort;
 import io.aitta.common.PartitionId;
 import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.netty.TlsHandlers;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.config.BindFailures;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.FileDescriptorLimit;

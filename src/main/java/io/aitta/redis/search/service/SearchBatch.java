@@ -1,8 +1,8 @@
 package io.aitta.redis.search.service;
 
-import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
-import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
+import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.SearchReply;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.commands.Replies;

@@ -6,7 +6,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.Assignments;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import java.nio.file.Path;
 import org.apache.pekko.actor.PoisonPill;
 import org.apache.pekko.actor.typed.javadsl.Adapter;

@@ -10,7 +10,7 @@ import io.aitta.partition.replica.LiveGroup;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.ReplicaLog;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;

@@ -8,7 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.api.FakeTopology;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;

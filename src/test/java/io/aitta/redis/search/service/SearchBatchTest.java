@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.keys.KeyPrefixes;
-import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.redis.commands.Replies;
 import java.util.ArrayList;

@@ -139,7 +139,7 @@ public final class ScheduledBackup {
             } catch (BackupException followed) {
                 return withoutLog("another process writes the log", lock != null);
             }
-            var warnings = new ContinuousBackup.Throttle(progress::warn);
+            var warnings = new Throttle(progress::warn);
             try (var ofLog = logLock.orElse(null);
                     var shipper = new ChangeShipper(repository, source, options.scope(), tuning, warnings)) {
                 return withLog(shipper, catalog, lock != null);

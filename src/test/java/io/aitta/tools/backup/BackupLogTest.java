@@ -158,17 +158,18 @@ class BackupLogTest {
     void aFullBackupIsDueWhenItShortensARestoreOrLetsOldFilesBeDeleted() {
         var day = Duration.ofDays(1);
         var forever = Optional.<Duration>empty();
-        assertThat(ContinuousBackup.reasonToReplace(day, GIB, GIB + 1, forever)).isPresent();
-        assertThat(ContinuousBackup.reasonToReplace(day, GIB, GIB, forever)).isEmpty();
-        assertThat(ContinuousBackup.reasonToReplace(day, 100, 1 << 20, forever))
+        assertThat(FullBackupSchedule.reasonToReplace(day, GIB, GIB + 1, forever))
+                .isPresent();
+        assertThat(FullBackupSchedule.reasonToReplace(day, GIB, GIB, forever)).isEmpty();
+        assertThat(FullBackupSchedule.reasonToReplace(day, 100, 1 << 20, forever))
                 .as("a small log")
                 .isEmpty();
-        assertThat(ContinuousBackup.reasonToReplace(Duration.ofMinutes(59), 100, GIB, forever))
+        assertThat(FullBackupSchedule.reasonToReplace(Duration.ofMinutes(59), 100, GIB, forever))
                 .as("a small table with many writes")
                 .isEmpty();
-        assertThat(ContinuousBackup.reasonToReplace(day, GIB, 0, Optional.of(day)))
+        assertThat(FullBackupSchedule.reasonToReplace(day, GIB, 0, Optional.of(day)))
                 .isPresent();
-        assertThat(ContinuousBackup.reasonToReplace(Duration.ofDays(7), GIB, 0, forever))
+        assertThat(FullBackupSchedule.reasonToReplace(Duration.ofDays(7), GIB, 0, forever))
                 .isPresent();
     }
 

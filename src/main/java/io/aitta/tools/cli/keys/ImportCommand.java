@@ -1,62 +1,26 @@
 package io.aitta.tools.cli.keys;
 
-import com.google.common.base.Suppliers;
-import com.google.common.io.CountingInputStream;
-import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
-import io.aitta.client.AittaException;
-import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaTable;
 import io.aitta.platform.config.LocalPaths;
-import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.proto.v1.ListTablesRequest;
-import io.aitta.proto.v1.Table;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;
 import io.aitta.tools.cli.command.InterruptHandler;
 import io.aitta.tools.cli.command.LoadDisplay;
 import io.aitta.tools.cli.command.ProgressMixin;
-import io.aitta.tools.cli.command.ValueFiles;
 import io.aitta.tools.cli.text.Json;
 import io.aitta.tools.cli.text.Text;
-import io.aitta.tools.transfer.Checkpoint;
-import io.aitta.tools.transfer.ExportFile;
 import io.aitta.tools.transfer.FileRows;
 import io.aitta.tools.transfer.ImportResult;
 import io.aitta.tools.transfer.Pump;
-import io.aitta.tools.transfer.Pump.Failure;
-import io.aitta.tools.transfer.Row;
-import io.aitta.tools.transfer.RowFormat;
-import io.aitta.tools.transfer.RowWriter;
-import io.aitta.tools.transfer.Totals;
 import io.aitta.tools.transfer.load.ImportSink;
 import io.aitta.tools.transfer.load.LoadException;
-import io.aitta.tools.transfer.load.LoadTarget;
-import io.aitta.tools.transfer.load.RdbImport;
 import io.aitta.tools.transfer.load.TableImport;
-import io.aitta.tools.transfer.redis.Comparison;
-import io.aitta.tools.transfer.redis.LiveImport;
-import io.aitta.tools.transfer.redis.RedisAddress;
-import io.aitta.tools.transfer.redis.RedisIndexes;
-import io.aitta.tools.transfer.redis.RedisRows;
-import io.aitta.tools.transfer.redis.TransferFailure;
-import java.io.BufferedInputStream;
-import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.Optional;
-import java.util.Set;
 import java.util.function.IntFunction;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -106,28 +70,28 @@ import picocli.CommandLine.Parameters;
             "  aitta -t sessions import rediss://reader:secret@cache.example.com/2 --resume"
         })
 final class ImportCommand extends CliCommand {
-    private static final String IMPORT_AGAIN = "flush the tables, and start again without --resume";
 
     /** About how much larger keys are in a text file, or in the memory of Redis, than on disk. */
-    private static final int COMPRESSION = 3;
+    static final int COMPRESSION = 3;
 
     @Mixin
-    private TransferMixin transfer;
+    TransferMixin transfer;
 
     @Mixin
-    private ProgressMixin progress;
+    ProgressMixin progress;
 
     @Mixin
-    private VerifyMixin verify;
+    VerifyMixin verify;
 
     @Option(
             names = "--on-error",
             paramLabel = "stop|skip",
             description = "What to do if a row cannot be imported (default: stop; from Redis without --follow: skip).")
-    private @Nullable String onError;
+    @Nullable
+    String onError;
 
     @Option(names = "--if-absent", description = "Keep the values of existing keys.")
-    private boolean ifAbsent;
+    boolean ifAbsent;
 
     @Option(names = "--follow", description = "Keep applying the changes of Redis until Ctrl-C.")
     private boolean follow;
@@ -136,12 +100,12 @@ final class ImportCommand extends CliCommand {
             names = "--finish",
             description =
                     "End a --follow: resume it, and exit when the tables have everything and the writers have stopped.")
-    private boolean finish;
+    boolean finish;
 
     @Option(
             names = "--detach",
             description = "End a --follow whose Redis is lost: the tables keep what they have, and expire keys again.")
-    private boolean detach;
+    boolean detach;
 
     @Option(
             names = "--progress-file",
@@ -150,27 +114,27 @@ final class ImportCommand extends CliCommand {
     private @Nullable Path progressFile;
 
     @Parameters(index = "1..*", paramLabel = "MORE", description = "Further RDB files.")
-    private List<String> moreFiles = new ArrayList<>();
+    List<String> moreFiles = new ArrayList<>();
 
     @Option(
             names = "--temp-dir",
             paramLabel = "DIR",
             description = "Where the keys are sorted, which takes about the size of their RDB file (default: /tmp).")
-    private Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
+    Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
 
     @Option(
             names = "--as-writes",
             description = "Use ordinary writes even for an empty table, so that its watchers see each key.")
-    private boolean asWrites;
+    boolean asWrites;
 
     @Option(
             names = "--partial",
             description =
                     "The input is only a part on purpose: some rows of an export, some shards of a Redis Cluster, or "
                             + "a replica without its primary. From a URL, only that server is read.")
-    private boolean partial;
+    boolean partial;
 
-    private int worst = ExitStatus.DONE;
+    int worst = ExitStatus.DONE;
 
     @Override
     public Integer call() {
@@ -193,7 +157,7 @@ final class ImportCommand extends CliCommand {
             throw CommandException.badInput("--temp-dir " + Text.quote(temporary.toString()) + " is no directory");
         }
         try {
-            return transfer.isRedis() ? new FromRedis().run() : fromFiles(resume);
+            return transfer.isRedis() ? new ImportFromRedis(this).run() : fromFiles(resume);
         } catch (TableImport.BadInput e) {
             throw CommandException.badInput(e.getMessage());
         } catch (LoadException e) {
@@ -206,22 +170,17 @@ final class ImportCommand extends CliCommand {
             throw CommandException.badInput("--follow and --finish need a redis:// or rediss:// URL, not a file");
         }
         if (transfer.isRdb()) {
-            return fromRdb();
+            return new ImportFromRdb(this).run();
         }
-        RowFormat format = transfer.format();
-        try (InputStream in = open()) {
-            return run(in, format, resume);
-        } catch (IOException e) {
-            throw CommandException.badInput(transfer.name() + ": " + ValueFiles.describe(e));
-        }
+        return new ImportFromRows(this).run(resume);
     }
 
-    private boolean follows() {
+    boolean follows() {
         return follow || finish;
     }
 
     /** @param bytes about the size of the input after compression; 0 if unknown */
-    private TableImport tables(IntFunction<String> names, long bytes) {
+    TableImport tables(IntFunction<String> names, long bytes) {
         boolean skips = onError == null ? transfer.isRedis() : onError.equals("skip");
         var options = new TableImport.Options(
                 temporary,
@@ -234,38 +193,11 @@ final class ImportCommand extends CliCommand {
                 client(), names, bytes, options, new ImportDisplay(new LoadDisplay(progress, this::warn)));
     }
 
-    private String tableOfFile(int database) {
+    String tableOfFile(int database) {
         return database == 0 ? settings().table() : Integer.toString(database);
     }
 
-    @SuppressWarnings("try")
-    private int fromRdb() {
-        var files = Stream.concat(Stream.of(transfer.name()).skip(transfer.isPipe() ? 1 : 0), moreFiles.stream())
-                .map(ImportCommand::readable)
-                .toList();
-        long bytes = files.stream().mapToLong(file -> file.toFile().length()).sum();
-        progress.start();
-        try (var tables = tables(this::tableOfFile, bytes);
-                var interrupts = InterruptHandler.onCtrlC(tables::stop)) {
-            var rdb = new RdbImport(tables, transfer.isPipe() ? 0 : bytes, transfer.skipsIndexes());
-            if (transfer.isPipe()) {
-                rdb.read(transfer.name(), stdin());
-            }
-            for (Path file : files) {
-                try (var in = new FileInputStream(file.toFile())) {
-                    rdb.read(file.toString(), in);
-                }
-            }
-            boolean canResume = !transfer.isPipe() && Files.isRegularFile(transfer.path());
-            var result = rdb.commit(canResume ? Optional.of(progressFile(transfer.path())) : Optional.empty(), partial);
-            progress.finish(result.rows(), rdb.readBytes());
-            return report(result, "keys");
-        } catch (IOException | UncheckedIOException e) {
-            throw CommandException.rejected(e.getMessage());
-        }
-    }
-
-    private static Path readable(String name) {
+    static Path readable(String name) {
         Path path = LocalPaths.of(name);
         if (!Files.isReadable(path) || Files.isDirectory(path)) {
             throw CommandException.badInput("there is no file " + Text.quote(name) + " that can be read");
@@ -274,7 +206,7 @@ final class ImportCommand extends CliCommand {
     }
 
     @SuppressWarnings("try")
-    private <O> boolean runPump(Pump<O> pump, Pump.Source<O> source, TableImport tables, ImportSink<O> sink)
+    <O> boolean runPump(Pump<O> pump, Pump.Source<O> source, TableImport tables, ImportSink<O> sink)
             throws IOException {
         try (tables;
                 var interrupts = InterruptHandler.onCtrlC(() -> {
@@ -289,57 +221,7 @@ final class ImportCommand extends CliCommand {
         }
     }
 
-    private InputStream open() throws IOException {
-        if (transfer.isPipe()) {
-            return stdin();
-        }
-        Path path = readable(transfer.name());
-        if (Files.exists(ExportFile.sidecarOf(path))) {
-            throw CommandException.badInput(
-                    Text.quote(ExportFile.sidecarOf(path).toString())
-                            + " says that the export of this file is incomplete; finish it with 'export --resume'");
-        }
-        return Files.newInputStream(path);
-    }
-
-    private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
-        progress.start();
-        var checkpoint = transfer.isPipe()
-                ? Checkpoint.none()
-                : FileRows.checkpoint(
-                        progressFile(transfer.path()),
-                        TransferMixin.identityOf(settings().table(), TransferMixin.topologyOf(this)),
-                        resume);
-        long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
-        var read = new CountingInputStream(in);
-        var tables = tables(this::tableOfFile, size / COMPRESSION);
-        var sink = new ImportSink<FileRows.Line>(tables, line -> 0, false, checkpoint);
-        var pump = new Pump<FileRows.Line>(
-                sink,
-                checkpoint,
-                this::skipsLine,
-                totals -> progress.update(totals.rows(), read.getCount(), read.getCount(), size));
-        var before = pump.totals();
-        if (before.failed() > 0) {
-            warn(before.failed() + " rows were skipped before the import was resumed");
-            worst = ExitStatus.BAD_INPUT;
-        }
-        try {
-            boolean complete =
-                    runPump(pump, new FileRows(new BufferedInputStream(read, 1 << 16), format, partial), tables, sink);
-            long rows = (complete ? pump.totals() : checkpoint.state().totals()).rows();
-            progress.finish(rows, read.getCount());
-            return report(new ImportResult(rows, sink.corrected(pump.totals()).minus(before), complete), "rows");
-        } catch (OutcomeUnknown interrupted) {
-            throw transfer.isPipe()
-                    ? interrupted
-                    : new CommandException(
-                            ExitStatus.of(interrupted),
-                            CommandException.describe(interrupted) + "; --resume continues from here");
-        }
-    }
-
-    private Path progressFile(Path source) {
+    Path progressFile(Path source) {
         Path file = progressFile != null ? progressFile : FileRows.sidecarOf(source);
         if (ifAbsent && !transfer.resume() && Files.exists(file)) {
             throw CommandException.badInput(
@@ -349,14 +231,7 @@ final class ImportCommand extends CliCommand {
         return file;
     }
 
-    private boolean skipsLine(Failure<FileRows.Line> failure) {
-        String where = transfer.name() + ":" + failure.origin().number() + ": ";
-        warn(where + failure.cause().map(CommandException::describe).orElse(failure.problem()));
-        worst = Math.max(worst, failure.cause().map(ExitStatus::of).orElse(ExitStatus.BAD_INPUT));
-        return "skip".equals(onError);
-    }
-
-    private int report(ImportResult result, String unit) {
+    int report(ImportResult result, String unit) {
         worst = Math.max(worst, result.failed() > 0 ? ExitStatus.BAD_INPUT : ExitStatus.DONE);
         if (!result.complete()) {
             warn(transfer.stoppedAfter(result.rows()) + (follows() ? ", and --finish ends the import" : ""));
@@ -368,200 +243,5 @@ final class ImportCommand extends CliCommand {
                         + (result.failed() > 0 ? ", failed " + result.failed() : ""),
                 () -> Json.of(result));
         return worst;
-    }
-
-    private record Detached(List<String> tables) {}
-
-    private final class FromRedis implements LiveImport.Target {
-        private final RedisAddress address;
-        private final Path file;
-        private final Supplier<TableImport> followed = Suppliers.memoize(() -> tables(this::tableOf, 0));
-        private long bytes;
-
-        FromRedis() {
-            address = transfer.redisAddress(io().environment());
-            file = progressFile(Path.of(address.host() + "-" + address.port()));
-        }
-
-        int run() {
-            progress.start();
-            if (verify.isRequested()) {
-                return verify.run(address, this::databases, this::tableOf, progress, "stop it, " + IMPORT_AGAIN);
-            }
-            try {
-                if (detach) {
-                    return detach();
-                }
-                var result = follows() ? follow() : copy();
-                return report(result, follows() ? "keys and changes" : "keys");
-            } catch (TransferFailure e) {
-                throw CommandException.rejected(e.getMessage());
-            } catch (IOException e) {
-                String problem = e instanceof FileSystemException local
-                        ? local.getFile() + ": " + ValueFiles.describe(e)
-                        : address + ": " + e.getMessage();
-                throw CommandException.rejected(problem + (bytes > 0 ? "; --resume continues from here" : ""));
-            } catch (AittaException e) {
-                String advice = e instanceof OutcomeUnknown ? ". If it stops there again, add '--timeout 60s'" : "";
-                throw new CommandException(
-                        ExitStatus.of(e), CommandException.describe(e) + "; --resume continues from here" + advice);
-            }
-        }
-
-        private ImportResult copy() throws IOException {
-            try (var source = new RedisRows(address, temporary, partial)) {
-                source.caveats().forEach(this::warn);
-                var functions = source.unsupportedFunctions();
-                if (functions.isPresent() && "stop".equals(onError)) {
-                    throw CommandException.badInput(functions.get() + ". --on-error skip imports the rest");
-                }
-                functions.ifPresent(this::warn);
-                requireNoIndexes();
-                String into = tableOf(address.database().orElse(0)) + " of cluster "
-                        + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
-                var checkpoint = source.checkpoint(file, into, transfer.resume());
-                var tables = tables(this::tableOf, source.memoryBytes() / COMPRESSION);
-                var sink = new ImportSink<>(tables, RedisRows.Key::database, true, checkpoint);
-                var pump = new Pump<RedisRows.Key>(
-                        sink,
-                        checkpoint,
-                        this::skipsKey,
-                        totals -> progressed(totals.rows(), totals.bytes(), source.totalKeys()));
-                boolean complete = runPump(pump, source, tables, sink);
-                var totals = sink.corrected(pump.totals());
-                progress.finish(totals.rows(), totals.bytes());
-                return new ImportResult(
-                        totals.rows(), totals.plus(functions.isPresent() ? Totals.FAILED : Totals.NONE), complete);
-            }
-        }
-
-        private void requireNoIndexes() throws IOException {
-            if (!transfer.skipsIndexes()) {
-                RedisIndexes.requireNone(address);
-            }
-        }
-
-        private boolean skipsKey(Failure<RedisRows.Key> failure) {
-            if (failure.cause()
-                    .filter(cause -> !RowWriter.concernsOneKey(cause))
-                    .isPresent()) {
-                throw failure.cause().get();
-            }
-            String element = failure.offset() > 0 ? " (at element " + failure.offset() + ")" : "";
-            failed(failure.origin().database(), failure.origin().name(), failure.problem() + element);
-            return !"stop".equals(onError);
-        }
-
-        @SuppressWarnings("try")
-        private ImportResult follow() throws IOException {
-            if (ifAbsent) {
-                throw CommandException.badInput(
-                        "--if-absent cannot be combined with --follow, which needs empty tables");
-            }
-            // A resumed import of a Redis Cluster may not need the node that the URL names. An index that was created
-            // since the start is in the replication stream, and stops the import.
-            if (!finish && !(transfer.resume() && Files.exists(file))) {
-                requireNoIndexes();
-            }
-            progress.enable();
-            var work = new LiveImport(address, this, file, "skip".equals(onError));
-            try (var interrupts = InterruptHandler.onCtrlC(() -> {
-                work.stop();
-                verify.stop();
-            })) {
-                return finish ? work.finish() : work.run(transfer.resume());
-            }
-        }
-
-        private Set<Integer> databases() throws IOException {
-            var databases = Comparison.databasesOf(address);
-            if (databases.isEmpty()) {
-                databases.add(address.database().orElse(0));
-            }
-            return databases;
-        }
-
-        @Override
-        public void verify(Set<Integer> databases) throws IOException {
-            if (verify.isSkipped()) {
-                return;
-            }
-            var found = verify.compare(address, databases, this::tableOf, progress);
-            if (found.different() > 0) {
-                throw CommandException.rejected(found.describe() + ", so the import is not finished. If a client has"
-                        + " written to Redis meanwhile, stop it and repeat --finish. To accept the tables as they are,"
-                        + " use '--finish --skip-verify'. Otherwise " + IMPORT_AGAIN);
-            } else if (!found.isEqual()) {
-                throw CommandException.rejected("clients are writing to Redis again; stop them, and repeat --finish");
-            }
-        }
-
-        private int detach() throws IOException {
-            var tables = new LiveImport(address, this, file, false).detach();
-            return printResult("detached " + String.join(", ", tables), () -> Json.of(new Detached(tables)));
-        }
-
-        @Override
-        public String tableOf(int database) {
-            return database == 0
-                    ? settings().table()
-                    : address.database().flatMap(named -> tableOption()).orElse(Integer.toString(database));
-        }
-
-        @Override
-        public AittaTable open(String table) {
-            if (!detach && find(table).isEmpty()) {
-                admin().createTable(CreateTableRequest.newBuilder()
-                        .setName(table)
-                        .setSinglePartition(true)
-                        .build());
-            }
-            var timeout = follows()
-                    ? timeoutOption().orElse(LiveImport.TIMEOUT)
-                    : settings().timeout();
-            return client().table(table).withDeadline(timeout);
-        }
-
-        @Override
-        public Optional<LiveImport.Loads> loads() {
-            if (asWrites) {
-                return Optional.empty();
-            }
-
-            return Optional.of(
-                    new LiveImport.Loads(LoadTarget.of(client()), temporary, new LoadDisplay(progress, this::warn)));
-        }
-
-        private Optional<Table> find(String table) {
-            return admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
-                    .filter(one -> one.getName().equals(table))
-                    .findAny();
-        }
-
-        @Override
-        public void failed(int database, ByteString key, String problem) {
-            warn("database " + database + ", key '" + TextFormat.escapeBytes(key) + "': " + problem);
-        }
-
-        @Override
-        public void copied(int database, Row row) {
-            followed.get().warnIfLargeBitmap(database, row);
-        }
-
-        @Override
-        public void progressed(long keys, long bytes, long totalKeys) {
-            this.bytes = bytes;
-            progress.update(keys, bytes, keys, totalKeys);
-        }
-
-        @Override
-        public void followed(long changes, String lag) {
-            progress.update(0, 0, () -> String.format(Locale.ROOT, "%,d keys and changes  %s", changes, lag));
-        }
-
-        @Override
-        public void warn(String sentence) {
-            ImportCommand.this.warn(sentence);
-        }
     }
 }

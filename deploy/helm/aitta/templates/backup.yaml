@@ -1,6 +1,5 @@
 {{- if and .Values.backup.location .Values.backup.follow }}
-{{- /* With --reuse-values, an installation of 0.1.0 has no backup.retention. */}}
-{{- $command := list "aitta" "backup" "create" .Values.backup.location "--follow" (printf "--retention=%s" (.Values.backup.retention | default "7d")) -}}
+{{- $command := list "aitta" "backup" "create" .Values.backup.location "--follow" (printf "--retention=%s" .Values.backup.retention) -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -104,8 +104,7 @@ spec:
           lifecycle:
             preStop:
               # Waits until the cluster is healthy, whoever stops the node, and announces the node's absence. The node is
-              # stopped even if either step fails, as the second does before the upgrade from 0.5.0 is finalized. In the
-              # pause of 5 s, clients learn that the Service no longer has this pod.
+              # stopped even if either step fails. In the pause of 5 s, clients learn that the Service no longer has this pod.
               exec:
                 command:
                   - /bin/sh

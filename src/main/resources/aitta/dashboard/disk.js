@@ -27,7 +27,7 @@ function summary(data) {
 }
 
 function gaps(data) {
-  const silent = data.silent_nodes?.length > 0 ? `The disks of ${data.silent_nodes.join(', ')} are missing: no response, or an older release. ` : '';
+  const silent = data.silent_nodes?.length > 0 ? `The disks of ${data.silent_nodes.join(', ')} are missing: no response. ` : '';
   const unsampled = number(data.unsampled_partition_count);
   const named = Object.entries(data.unsampled_partitions ?? {})
     .slice(0, NAMED_PARTITIONS)

@@ -24,7 +24,6 @@ import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Replica;
-import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
@@ -387,16 +386,6 @@ public final class RoutingTable {
         public void requireInService() {
             if (table.hasMerge()) {
                 throw ApiException.of(ErrorReason.TABLE_PAUSED, Release.unfinishedMerge(name()));
-            }
-        }
-
-        /** Like {@link #requireInService}, and rejects the requests of such a merge, which could overwrite newer values. */
-        public void requireInService(RequestHeader header) {
-            requireInService();
-            if (header.getMergeId() != 0) {
-                throw ApiException.of(
-                        ErrorReason.MERGE_CONFLICT,
-                        "table '" + name() + "' has no merge in progress, so merge_id must be 0");
             }
         }
 

@@ -139,7 +139,7 @@ public final class Election {
         public boolean shouldResume(AittaException why) {
             lastFailure = why;
             if (why.retryAfter().isEmpty()) {
-                fail(Locks.explained(why));
+                fail(why);
             }
             return why.retryAfter().isPresent();
         }

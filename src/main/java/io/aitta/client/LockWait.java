@@ -106,7 +106,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
             needsRelease = lease.isEmpty();
             return lease;
         } catch (ExecutionException e) {
-            throw Locks.explained(AittaException.of(e)).withCurrentStack();
+            throw AittaException.of(e).withCurrentStack();
         } finally {
             if (needsRelease) {
                 Locks.settled(abort(), Locks.COURTESY_WAIT).join();

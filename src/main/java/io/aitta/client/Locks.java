@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import com.google.protobuf.Message;
-import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ErrorReason;
@@ -135,21 +134,6 @@ final class Locks {
         return isFirst && half.compareTo(ResumableStream.HEARTBEAT_TIMEOUT) < 0
                 ? half
                 : ResumableStream.HEARTBEAT_TIMEOUT;
-    }
-
-    /** Whether a node lacks the lock service. During a rolling upgrade, another node may have it. */
-    static boolean isMissingOnNode(MethodDescriptor<?, ?> method, AittaException failure) {
-        return failure.reason() == ErrorReason.METHOD_UNKNOWN
-                && LockingGrpc.SERVICE_NAME.equals(method.getServiceName());
-    }
-
-    /** Adds advice to the error of a node that lacks the lock service. Returns any other error unchanged. */
-    static AittaException explained(AittaException failure) {
-        String advice = "the nodes have no lock service, which was added in Aitta 0.6.0; "
-                + "upgrade the cluster, or use a client of the cluster's release";
-        return failure.reason() == ErrorReason.METHOD_UNKNOWN
-                ? new Rejected(Rejected.Kind.PRECONDITION, failure.reason(), advice, null, Map.of(), failure)
-                : failure;
     }
 
     static Unavailable clientClosed() {

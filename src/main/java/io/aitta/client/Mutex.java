@@ -21,8 +21,7 @@ import java.util.UUID;
  * }
  * }</pre>
  *
- * <p>The nodes keep the queue and grant the lock, as {@code lock.proto} describes. Nodes before 0.6.0 cannot, and
- * reject the calls with METHOD_UNKNOWN.
+ * <p>The nodes keep the queue and grant the lock, as {@code lock.proto} describes.
  */
 public final class Mutex {
     public static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);

@@ -154,7 +154,6 @@ final class ResumableStream<Q, R> {
         }
         long left = limit.toNanos() - (wanted == 0 ? 0 : System.nanoTime() - which.silentSinceNanos);
         if (left <= 0) {
-            which.isSilent = true;
             which.stream.cancel("it did not respond in time", null);
             return;
         }
@@ -179,10 +178,6 @@ final class ResumableStream<Q, R> {
 
     private synchronized void handled() {
         wanted--;
-    }
-
-    private synchronized boolean hasUntriedNodes() {
-        return router.hasMoreThan(tried);
     }
 
     private synchronized boolean lost(Connection which) {
@@ -228,8 +223,6 @@ final class ResumableStream<Q, R> {
         @Nullable
         Future<?> nextCheck;
 
-        volatile boolean isSilent;
-
         Connection(Endpoint node) {
             this.node = node;
         }
@@ -265,11 +258,11 @@ final class ResumableStream<Q, R> {
             if (!lost(this)) {
                 return;
             }
-            // A node that rejects a stream is healthy. So may be a silent one: before 0.6.0, watches had no heartbeats.
-            if (!isSilent && !(why instanceof AittaException.Rejected)) {
+            // A node that rejects a stream is healthy.
+            if (!(why instanceof AittaException.Rejected)) {
                 router.stats().failed(node);
             }
-            if (Locks.isMissingOnNode(method, why) && hasUntriedNodes() || handler.shouldResume(why)) {
+            if (handler.shouldResume(why)) {
                 beginAgain();
             } else {
                 close();

@@ -418,7 +418,7 @@ final class RetryingInvoker {
         private void retry(AittaException error) {
             boolean isSessionOver = call.ticket != null && call.ticket.isSessionUnusable(error);
             boolean isInNewSession = isSessionOver && !isOutcomeUnknown && call.ticket != null && call.ticket.renew();
-            if (isInNewSession || Locks.isMissingOnNode(call.method, error) && router.hasMoreThan(tried)) {
+            if (isInNewSession) {
                 next();
                 return;
             }

@@ -13,30 +13,6 @@ public enum Feature {
     /** Everything in release 0.5.0, which is always enabled. */
     BASE(5),
 
-    /** A heartbeat lists only the changes of its sender's reachable nodes. */
-    HEARTBEAT_DELTAS(6),
-
-    /** The commands for the planned absence of nodes, which an orchestrator of release 0.5.0 would not respect. */
-    MAINTENANCE(6),
-
-    /** A merge can leave a table with several partitions. */
-    PARTIAL_MERGES(6),
-
-    /** FT._SEAL names the topology epoch of its split, so that the seal ends if that split never begins. */
-    SPLIT_SEAL_EPOCHS(6),
-
-    /** Writes with a request id, and the rows that remember their outcomes. */
-    REQUEST_IDS(6),
-
-    /** Grants for key prefixes and the right to flush: in the users' records, and in the requests that replicas check. */
-    KEY_GRANTS(6),
-
-    /** Users with a certificate instead of a token, and tokens that expire. Release 0.5.0 would accept those for ever. */
-    IDENTITIES(6),
-
-    /** Nodes send heartbeats for loads, so the orchestrator may cancel a silent one. This changes no format, and needs no finalization. */
-    SUPERVISED_LOADS(6),
-
     /** An export to CSV has the columns for expiry times and row numbers, which the import of release 0.6.0 rejects. */
     NUMBERED_CSV(7),
 

@@ -61,11 +61,6 @@ public final class UserSyntax {
         }
     }
 
-    /** Whether a valid grant names a key prefix. */
-    public static boolean hasPrefix(String grant) {
-        return grant.contains("/");
-    }
-
     /** Checks the key prefix of a grant, in which {@code %XX} stands for a byte. */
     public static void checkPrefix(String text) {
         check(

@@ -258,6 +258,6 @@ final class PartitionLocks {
             yieldingTurn = wanted.getTurn();
             yieldingSinceMillis = monotonicMillis;
         }
-        return Math.abs(monotonicMillis - yieldingSinceMillis) < MAX_YIELD_MILLIS;
+        return monotonicMillis - yieldingSinceMillis < MAX_YIELD_MILLIS;
     }
 }

@@ -309,7 +309,7 @@ final class WaiterService {
 
     /** Whether an element must not be popped for a lane before it has shown that its node is alive. */
     private boolean isStale(Waiters.Lane lane) {
-        return !lane.node.equals(ownNode) && Math.abs(monotonicMillis - lane.heardMillis) > Waiters.FRESH_MILLIS;
+        return !lane.node.equals(ownNode) && monotonicMillis - lane.heardMillis > Waiters.FRESH_MILLIS;
     }
 
     /** Whether the key of the popped element could expire during a liveness check of the waiter's lane. */

@@ -48,8 +48,7 @@ public sealed interface OrchestratorReply extends CborMessage {
      * @param epoch the topology epoch that the plan was made for. A later epoch may need moves that the plan lacks
      * @param movesPlanned the number of planned moves that have not started; empty before the first plan
      * @param shortages the moves that are not planned for lack of disk space
-     * @param balance what the balancer does about CPU time and bytes, or why it does nothing. Null before the first plan,
-     *     and from an orchestrator of release 0.5.0
+     * @param balance what the balancer does about CPU time and bytes, or why it does nothing. Null before the first plan
      */
     record Status(long epoch, OptionalInt movesPlanned, List<SpaceShortage> shortages, @Nullable String balance)
             implements OrchestratorReply {

@@ -1,6 +1,5 @@
 package io.aitta.topology;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.proto.v1.ErrorReason;
@@ -25,11 +24,6 @@ public record Upgrade(Topology topology) {
 
     public boolean isSupportedByAll(int version) {
         return nodes(node -> !node.release().supports(version)).isEmpty();
-    }
-
-    /** Whether the releases of all nodes have the feature, even if the upgrade is not finalized. */
-    public boolean isSupportedByAll(Feature feature) {
-        return nodes(node -> !feature.isEnabledAt(node.release().maxVersion())).isEmpty();
     }
 
     /**

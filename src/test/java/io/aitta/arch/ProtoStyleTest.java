@@ -45,7 +45,7 @@ class ProtoStyleTest {
 
     /**
      * The API that clients may rely on. To include additions: {@code mvn test -Pslow -Dtest=ProtoStyleTest
-     * -Daitta.api.accept=true}. A deliberate break, allowed only before the first release, needs the file deleted first.
+     * -Daitta.api.accept=true}. A deliberate break needs the file deleted first, and an upgrade step in the changelog.
      */
     private static final Path PROMISED = Path.of("src", "test", "resources", "promised-api.binpb");
 

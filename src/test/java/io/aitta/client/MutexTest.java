@@ -10,21 +10,14 @@ import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.Claim;
-import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.ReleaseResponse;
 import io.aitta.proto.v1.RenewResponse;
-import io.grpc.Metadata;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerInterceptor;
-import io.grpc.Status;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -241,44 +234,6 @@ class MutexTest extends SingleNodeFixture {
                         .contains(lease.token());
             }
         }
-    }
-
-    @Test
-    void aNodeWithoutTheServiceIsSkippedOrElseExplained() throws Exception {
-        var oldNodes = new AtomicInteger(1);
-        var port = new AtomicInteger();
-        try (var proxy = new GrpcProxy(
-                        aitta.endpoint(),
-                        2,
-                        server -> server.intercept(withoutLocks(port.getAndIncrement(), oldNodes)));
-                var other = proxy.connect()) {
-            for (int i = 0; i < 3; i++) {
-                mutexOf(other).acquire().close();
-            }
-            oldNodes.set(2);
-            assertThatThrownBy(mutexOf(other)::acquire)
-                    .isInstanceOf(AittaException.Rejected.class)
-                    .hasMessageContaining("added in Aitta 0.6.0");
-            assertThatThrownBy(other.table("default").election("e").leader()::await)
-                    .hasMessageContaining("added in Aitta 0.6.0");
-        }
-    }
-
-    /** Makes the first ports of a proxy reject the lock service, as nodes of 0.5.0 do. */
-    private static ServerInterceptor withoutLocks(int port, AtomicInteger oldNodes) {
-        return new ServerInterceptor() {
-            @Override
-            public <Q, R> ServerCall.Listener<Q> interceptCall(
-                    ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-                if (port < oldNodes.get()
-                        && LockingGrpc.SERVICE_NAME.equals(
-                                call.getMethodDescriptor().getServiceName())) {
-                    call.close(Status.UNIMPLEMENTED, new Metadata());
-                    return new ServerCall.Listener<>() {};
-                }
-                return next.startCall(call, headers);
-            }
-        };
     }
 
     @Test

@@ -94,14 +94,8 @@ class ScriptsTest {
     }
 
     @Test
-    void aRollingRestartOfVersion5TakesOneByOneTheNodesThatWereNotRemoved() throws Exception {
-        assertThat(rollingRestart(5, "echo {} >> " + dir.resolve("steps"))).isZero();
-        assertThat(dir.resolve("steps")).hasContent("n1\nn2\nn4\nn5\nn6");
-    }
-
-    @Test
     void aRollingRestartTakesAWholeZoneOnlyIfItsMaintenanceIsGranted() throws Exception {
-        assertThat(rollingRestart(6, "echo restart >> " + dir.resolve("steps"))).isZero();
+        assertThat(rollingRestart("echo restart >> " + dir.resolve("steps"))).isZero();
         assertThat(dir.resolve("steps"))
                 .hasContent(
                         """
@@ -120,7 +114,7 @@ class ScriptsTest {
 
     @Test
     void aRollingRestartStopsAfterTheZoneInWhichARestartFails() throws Exception {
-        assertThat(rollingRestart(6, "[ {} = n5 ]")).isEqualTo(3);
+        assertThat(rollingRestart("[ {} = n5 ]")).isEqualTo(3);
         assertThat(dir.resolve("steps")).hasContent("--within 5s n1 n5");
         assertThat(dir.resolve("output")).content().contains("the command that restarts n1 failed");
     }
@@ -129,7 +123,7 @@ class ScriptsTest {
      * Runs rolling-restart with a fake {@code aitta} that reports a healthy cluster, in which zone b may not stop as a
      * whole. The fake adds its requests for maintenance to the file "steps". Returns the exit code.
      */
-    private int rollingRestart(int clusterVersion, String restart) throws Exception {
+    private int rollingRestart(String restart) throws Exception {
         var aitta = Files.writeString(
                 dir.resolve("aitta"),
                 """
@@ -146,12 +140,11 @@ class ScriptsTest {
                 END
                 'node maintenance --timeout 1m --for 30m --until-restart '*)
                     shift 7 && echo "$*" >> '%s' && [ "$*" != '--within 5s n2 n6' ] ;;
-                '-o json upgrade status '*) echo '{"cluster_version":%d,"nodes":[{"max_cluster_version":6}]}' ;;
                 wait-healthy*) ;;
                 *) exit 9 ;;
                 esac
                 """
-                        .formatted(dir.resolve("steps"), clusterVersion));
+                        .formatted(dir.resolve("steps")));
         assertThat(aitta.toFile().setExecutable(true)).isTrue();
         var builder = new ProcessBuilder(
                         DeployFiles.DEPLOY.resolve("rolling-restart").toString(), "--restart", restart)

@@ -81,8 +81,7 @@ class RollingUpgradeIT {
             for (var node : cluster.nodes()) {
                 awaitTurnOf(node);
                 if (node == cluster.node(3)) {
-                    // The checks need n3 as a primary. The script then restarts a node without maintenance, as it does
-                    // in the upgrade from 0.5.0.
+                    // The checks need n3 as a primary. The script then restarts a node without maintenance.
                     run("node end-maintenance n3");
                     theReleasesAreMixed();
                 }

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.ObjectArrays;
 import io.aitta.Await;
 import io.aitta.client.Lease;
 import io.aitta.common.Release;
@@ -11,7 +12,6 @@ import io.aitta.platform.config.Directories;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RebalanceRequest;
-import io.aitta.tools.cli.Aitta;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.cli.text.TextTable;
 import java.io.IOException;
@@ -25,7 +25,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
-import javax.tools.ToolProvider;
 
 /**
  * The program behind {@code tools/upgrade-trial}, whose help describes the steps. Unlike {@link RollingUpgradeIT}, it
@@ -97,31 +96,12 @@ public final class UpgradeTrial {
 
     private UpgradeTrial(Path previousJar, int rate, Path directory) throws IOException {
         String name = previousJar.getFileName().toString().replaceAll("^aitta-|\\.jar$", "");
-        this.previous = new Build(name, Optional.of(previousJar + ":" + mainClassOfRelease5(directory)));
+        this.previous = new Build(name, Optional.of(previousJar.toString()));
         this.rate = rate;
         this.directory = directory;
         backup = directory.resolve("backup").toString();
         adminTokenFile = Files.writeString(directory.resolve("admin.token"), adminToken);
         Files.writeString(directory.resolve("tokens"), "root " + Tokens.hashed(adminToken) + " admin\n");
-    }
-
-    /** Nodes are started by the name of this build's main class. Returns a directory in which that name leads to 0.5.0's. */
-    private static Path mainClassOfRelease5(Path directory) throws IOException {
-        Path classes = Files.createDirectories(directory.resolve("main-class"));
-        Path source = Files.writeString(
-                classes.resolve("Aitta.java"),
-                "package " + Aitta.class.getPackageName() + ";"
-                        + """
-                        public class Aitta {
-                            public static void main(String[] words) throws Exception {
-                                Class.forName("io.aitta.cli.Aitta").getMethod("main", String[].class).invoke(null, (Object) words);
-                            }
-                        }
-                        """);
-        int status = ToolProvider.getSystemJavaCompiler()
-                .run(null, null, null, "-proc:none", "-d", classes.toString(), source.toString());
-        assertThat(status).as("the compiler's exit code").isZero();
-        return classes;
     }
 
     /** @param arguments the jar of the previous release, and the most requests per second */
@@ -226,7 +206,7 @@ public final class UpgradeTrial {
         aitta(previous, "table", "create", "ordered", "--single-partition", "--ordered-index", "--replicas", "3");
         List.of("default", "sharded", "ordered").forEach(table -> addTenant(previous, table));
         aitta(previous, "table", "create", SCRATCH_TABLE, "--single-partition", "--replicas", "3");
-        oldWriterToken = createUser(previous, "old-writer", "read-write:" + SCRATCH_TABLE);
+        oldWriterToken = createUser(previous, "old-writer", "read-write:" + SCRATCH_TABLE, "--flush");
         aitta(previous, "table", "create", OldClient.TABLE, "--partitions", "2", "--replicas", "3");
         oldClientToken = createUser(previous, "old-client", "read-write:" + OldClient.TABLE);
         startOldClient();
@@ -288,15 +268,16 @@ public final class UpgradeTrial {
 
     private void finalizeUpgrade() {
         String prefixGrant = "read-write:" + SCRATCH_TABLE + "/own:";
-        var tooEarly = shell().run("user", "create", "prefixed", prefixGrant);
+        var tooEarly = shell().run("user", "create", "watcher", "monitor");
         assertThat(tooEarly.status())
-                .as("the exit code for a key prefix before the finalization")
+                .as("the exit code for the role monitor before the finalization")
                 .isNotZero();
         assertThat(tooEarly.err()).contains("not finalized");
 
         log.say("%s", aitta(current, "upgrade", "finalize", "--yes").strip());
         clusterVersion = Release.CURRENT.maxVersion();
         cluster.nodes().forEach(node -> awaitRelease(node, current));
+        createUser(current, "watcher", "monitor");
         String prefixed = createUser(current, "prefixed", prefixGrant);
         String newWriter = createUser(current, "new-writer", "read-write:" + SCRATCH_TABLE);
         for (var node : cluster.nodes()) {
@@ -417,8 +398,9 @@ public final class UpgradeTrial {
     }
 
     /** Returns the user's token, which all nodes then know. */
-    private String createUser(Build build, String name, String grant) {
-        String token = aitta(build, "user", "create", name, grant).strip();
+    private String createUser(Build build, String name, String... options) {
+        String token = aitta(build, ObjectArrays.concat(new String[] {"user", "create", name}, options, String.class))
+                .strip();
         awaitHealthy();
         return token;
     }

@@ -52,11 +52,6 @@ class SplitSealsTest {
                 .isTrue();
     }
 
-    @Test
-    void aSealHasNoEpochBeforeTheUpgradeIsFinalized() {
-        assertThat(sealFor(planned.toBuilder().setClusterVersion(5).preview())).containsExactly("ft._seal");
-    }
-
     private BeginSplits split() {
         return new BeginSplits(
                 planned.epoch(), List.of(new TopologyCommand.PlannedSplit(partition, OptionalInt.empty(), "")), false);

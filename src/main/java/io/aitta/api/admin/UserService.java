@@ -3,13 +3,10 @@ package io.aitta.api.admin;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.common.Feature;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.security.Authorizer;
-import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.ChangeUserResponse;
-import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.ListUsersResponse;
@@ -75,10 +72,10 @@ record UserService(
                     "this node lets anybody do anything, so users would protect nothing. First give every node a"
                             + " token file (aitta.security.token-file) with an administrator from 'aitta token create'");
         }
-        return commands.send(command, call).thenApply(done -> response(done.epoch(), name, command));
+        return commands.send(command, call).thenApply(done -> response(done.epoch(), name));
     }
 
-    private ChangeUserResponse response(long epoch, String name, Message command) {
+    private ChangeUserResponse response(long epoch, String name) {
         var response = ChangeUserResponse.newBuilder().setEpoch(epoch);
         if (access.isOpen()) {
             response.addWarnings(
@@ -87,13 +84,6 @@ record UserService(
         if (access.tokenFileUsers().stream().anyMatch(user -> user.getName().equals(name))) {
             response.addWarnings("the token file has a user '" + name + "' too. Its token keeps the permissions of its"
                     + " line until you remove that on every node");
-        }
-        if (command instanceof CreateUserRequest create
-                && !create.getFlush()
-                && create.getGrantsList().stream().anyMatch(grant -> grant.startsWith(Role.READ_WRITE.word()))
-                && !Feature.KEY_GRANTS.isEnabledAt(view.current().clusterVersion())) {
-            response.addWarnings("the upgrade is not finalized, so this user may empty its tables, as in release 0.5.0."
-                    + " After 'aitta upgrade finalize', run 'aitta user alter " + name + " --no-flush'");
         }
         String unreached = view.current().nodes().stream()
                 .map(NodeInfo::id)

@@ -14,7 +14,6 @@ import io.aitta.proto.v1.Http;
 import io.aitta.proto.v1.ListLoggersRequest;
 import io.aitta.proto.v1.ListLoggersResponse;
 import io.aitta.proto.v1.LoggerLevel;
-import io.aitta.proto.v1.SetLoggerRequest;
 import java.util.concurrent.CompletionStage;
 
 /** The service that only the HTTP port offers, for one call: the key browser, the settings and the log levels. */
@@ -42,10 +41,5 @@ public record HttpService(KeyBrowser keyBrowser, SettingsReport settings, Call c
     @Override
     public CompletionStage<LoggerLevel> getLogger(GetLoggerRequest request) {
         return LogLevels.getLogger(request);
-    }
-
-    @Override
-    public CompletionStage<LoggerLevel> setLogger(SetLoggerRequest request) {
-        return LogLevels.setLogger(request);
     }
 }

@@ -9,13 +9,11 @@ import io.aitta.common.Exceptions;
 import io.aitta.platform.config.LiveSettings;
 import io.aitta.platform.config.LogLevelSettings;
 import io.aitta.platform.config.Logback;
-import io.aitta.platform.config.MovedLoggers;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.ListLoggersRequest;
 import io.aitta.proto.v1.ListLoggersResponse;
 import io.aitta.proto.v1.LoggerLevel;
-import io.aitta.proto.v1.SetLoggerRequest;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
@@ -31,9 +29,6 @@ public final class LogLevels {
 
     /** Keeps the levels of the loggers as the settings say. A logger whose setting is removed gets its former level. */
     public static void follow(LiveSettings settings) {
-        if (Logback.isInUse()) {
-            new Loggers().adoptOldNames();
-        }
         var applied = new HashMap<String, String>();
         settings.follow(LogLevelSettings::read, now -> {
             if (Logback.isInUse()) {
@@ -50,14 +45,6 @@ public final class LogLevels {
 
     static CompletionStage<LoggerLevel> getLogger(GetLoggerRequest request) {
         return CompletableFuture.completedFuture(loggers().get(checked(request.getName())));
-    }
-
-    @SuppressWarnings("DoNotCallSuggester") // The route remains, to give this advice.
-    static CompletionStage<LoggerLevel> setLogger(SetLoggerRequest request) {
-        throw ApiException.of(
-                ErrorReason.BAD_OPTION,
-                "log levels are settings now: run 'aitta config set log-level." + checked(request.getName())
-                        + " LEVEL' for all nodes, or set aitta.log-level in this node's file and send it SIGHUP");
     }
 
     private static Loggers loggers() {
@@ -103,21 +90,6 @@ public final class LogLevels {
                         "there is no logger " + name + " yet; you can set its level anyway");
             }
             return shown(logger);
-        }
-
-        /** Gives each moved logger what a logback file has configured under the logger's old name. */
-        void adoptOldNames() {
-            for (Logger old : context.getLoggerList()) {
-                String name = MovedLoggers.currentName(old.getName());
-                if (!name.equals(old.getName())) {
-                    Logger moved = context.getLogger(name);
-                    if (moved.getLevel() == null) {
-                        moved.setLevel(old.getLevel());
-                    }
-                    old.iteratorForAppenders().forEachRemaining(moved::addAppender);
-                    moved.setAdditive(moved.isAdditive() && old.isAdditive());
-                }
-            }
         }
 
         void set(Map<String, String> before, Map<String, String> now) {

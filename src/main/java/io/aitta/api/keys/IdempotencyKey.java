@@ -64,10 +64,6 @@ public final class IdempotencyKey {
                             "a request id has at most " + MAX_BYTES + " bytes, not " + bytes + "; use a random UUID")
                     .asFinal();
         }
-        if (!Feature.REQUEST_IDS.isEnabledAt(table.clusterVersion())) {
-            throw ApiException.inField(
-                    ErrorReason.UPGRADE_NOT_FINALIZED, FIELD, Feature.REQUEST_IDS.notEnabled("a request id"));
-        }
         return new IdempotencyKey(
                 call.context().user(),
                 id,

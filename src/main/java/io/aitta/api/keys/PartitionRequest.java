@@ -106,22 +106,36 @@ public sealed interface PartitionRequest<R extends Message> {
             return partitions
                     .get(target.partition(), List.of(get), level, call.deadlineNanos())
                     .thenCompose(reply -> {
-                        if (reply instanceof Rejection rejection && !Routing.isMisrouted(reply)) {
-                            throw ApiException.of(rejection);
-                        }
-                        if (!(reply instanceof GetReply.Found found)
-                                || !found.outcomes().get(0).hasAttempt()) {
+                        Outcome outcome = outcomeOf(reply);
+                        if (outcome == null) {
                             return asWrite.get();
                         }
-                        var outcome = found.outcomes().get(0).getAttempt();
-                        if (outcome.hasRejected()) {
-                            throw ApiException.rejectedByReplica(outcome.getRejected());
-                        }
+                        var found = (GetReply.Found) reply;
                         call.context().setOutcome(outcome);
                         call.context().addReadExecution(found.outcomes().get(0).getExecutionNanos());
                         var header = target.header(target.partition(), found.index());
                         return CompletableFuture.completedFuture(toResponse.apply(header, outcome));
                     });
+        }
+
+        /**
+         * Returns the outcome of one read attempt; null if the request must be sent as a write.
+         *
+         * @throws ApiException if the request was rejected
+         */
+        public static @Nullable Outcome outcomeOf(GetReply reply) {
+            if (reply instanceof Rejection rejection && !Routing.isMisrouted(reply)) {
+                throw ApiException.of(rejection);
+            }
+            if (!(reply instanceof GetReply.Found found)
+                    || !found.outcomes().get(0).hasAttempt()) {
+                return null;
+            }
+            var outcome = found.outcomes().get(0).getAttempt();
+            if (outcome.hasRejected()) {
+                throw ApiException.rejectedByReplica(outcome.getRejected());
+            }
+            return outcome;
         }
     }
 

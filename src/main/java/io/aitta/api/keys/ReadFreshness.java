@@ -47,7 +47,7 @@ public final class ReadFreshness {
      */
     public static ReadFreshness of(
             ReadConsistency consistency, long maxStalenessMillis, RequestHeader header, TableRoutes table) {
-        table.requireInService(header);
+        table.requireInService();
         ReadConsistency requested =
                 consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED ? table.defaultConsistency() : consistency;
         if (requested == ReadConsistency.UNRECOGNIZED) {

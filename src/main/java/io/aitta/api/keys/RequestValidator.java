@@ -170,7 +170,7 @@ public record RequestValidator(LimitSettings limits) {
             throw TableNames.isProtected(name);
         }
         TableRoutes table = routing.table(name);
-        table.requireInService(header);
+        table.requireInService();
         session(header);
         return table;
     }

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 
 /** The keys of one lock, and the operations on a key that has the holder's claim. */
 public record LockKeys(String table, ByteString key) {
-    /** The claim is text, so that {@code aitta get} shows who holds the lock. Clients of release 0.5.0 read and write it too. */
+    /** The claim is text, so that {@code aitta get} shows who holds the lock. */
     private static final Pattern CLAIM = Pattern.compile("(?s)lock (\\S+) (\\d{1,12})ms (.*)");
 
     /** A claim without a lease record expires this long after its lease. */

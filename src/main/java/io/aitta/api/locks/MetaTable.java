@@ -10,7 +10,6 @@ import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.Acknowledgement;
-import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
@@ -48,16 +47,8 @@ record MetaTable(PartitionAccess partitions) {
                         ReadLevel.STRONG,
                         call.deadlineNanos())
                 .thenCompose(reply -> {
-                    if (!(reply instanceof GetReply.Found found)) {
-                        throw ApiException.of((Rejection) reply);
-                    }
-                    var read = found.outcomes().get(0);
-                    if (read.getAttempt().hasRejected()) {
-                        throw ApiException.rejectedByReplica(read.getAttempt().getRejected());
-                    }
-                    return read.hasAttempt()
-                            ? CompletableFuture.completedFuture(read.getAttempt())
-                            : write(operation, call);
+                    Outcome outcome = PartitionRequest.Attempt.outcomeOf(reply);
+                    return outcome == null ? write(operation, call) : CompletableFuture.completedFuture(outcome);
                 });
     }
 

@@ -12,7 +12,7 @@ import java.util.List;
  * The Raft messages that one node sends to another at one time, for any partitions. {@link PeerCodec} encodes it.
  *
  * @param clocks the sender's clocks
- * @param sentNanos the sender's monotonic clock; 0 if the sender does not measure {@link RoundTrips}
+ * @param sentNanos the sender's monotonic clock, for {@link RoundTrips}
  * @param echoNanos the {@code sentNanos} of the last batch that the sender has received from the receiver, plus the time
  *     since that batch arrived; 0 if there is none
  * @param space the free space on the sender's disks

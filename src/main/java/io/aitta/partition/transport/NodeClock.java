@@ -194,10 +194,9 @@ public final class NodeClock {
     public synchronized void heard(MessageBatch batch) {
         long wallOffset = current().wallOffset();
         long nowNanos = nanos();
-        // The round trip that ends with this batch bounds its delay. Release 0.5.0 does not measure round trips.
-        long delayMillis = batch.sentNanos() == 0 ? 0 : TimeUnit.NANOSECONDS.toMillis(nowNanos - batch.echoNanos());
-        boolean lacksEcho = batch.sentNanos() != 0 && batch.echoNanos() == 0;
-        if (lacksEcho || delayMillis < -JUMP_MILLIS || delayMillis > ClusterTime.STEP_MILLIS) {
+        // The round trip that ends with this batch bounds its delay.
+        long delayMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - batch.echoNanos());
+        if (batch.echoNanos() == 0 || delayMillis < -JUMP_MILLIS || delayMillis > ClusterTime.STEP_MILLIS) {
             return;
         }
         long now = TimeUnit.NANOSECONDS.toMillis(nowNanos);

@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.partition.transport.PeerFrames.Type;
@@ -47,7 +46,6 @@ final class OutboundConnection implements PeerSocket.Owner {
             HealthMonitor health,
             SendQueues queues,
             BiFunction<NodeId, Channel, PeerGreeting> greetings,
-            IntSupplier clusterVersion,
             IntSupplier peers) {}
 
     /** @param sinceNanos when the other node accepted the greeting */
@@ -120,8 +118,7 @@ final class OutboundConnection implements PeerSocket.Owner {
     public ByteString nextFrame() {
         if (isHeartbeatDue) {
             isHeartbeatDue = false;
-            int version = dialer.clusterVersion().getAsInt();
-            var previous = Feature.HEARTBEAT_DELTAS.isEnabledAt(version) ? lastHeartbeat : null;
+            var previous = lastHeartbeat;
             lastHeartbeat = dialer.health().heartbeatFor(node);
             return PeerFrames.heartbeat(lastHeartbeat, previous, dialer.peers().getAsInt());
         }

@@ -305,8 +305,7 @@ public final class PeerConnections implements AutoCloseable {
             if (old != null) {
                 old.close();
             }
-            var dialer = new OutboundConnection.Dialer(
-                    sockets, health, sendQueues, this::greeting, this::clusterVersion, outbound::size);
+            var dialer = new OutboundConnection.Dialer(sockets, health, sendQueues, this::greeting, outbound::size);
             outbound.put(node, new OutboundConnection(node, host, port, dialer));
             withData(all -> all.add(node));
         }

@@ -90,12 +90,10 @@ public final class RoundTrips {
 
     private final Map<NodeId, Peer> peers = new ConcurrentHashMap<>();
 
-    /** Records the arrival of a batch. A batch without a time is ignored. */
+    /** Records the arrival of a batch. */
     public void heard(MessageBatch batch, long nowNanos) {
-        if (batch.sentNanos() != 0) {
-            peers.computeIfAbsent(batch.from(), node -> new Peer(batch.sentNanos() - nowNanos))
-                    .heard(batch.sentNanos(), batch.echoNanos(), nowNanos);
-        }
+        peers.computeIfAbsent(batch.from(), node -> new Peer(batch.sentNanos() - nowNanos))
+                .heard(batch.sentNanos(), batch.echoNanos(), nowNanos);
     }
 
     /** The {@link MessageBatch#echoNanos} for a batch that is sent to the node now. */

@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigValueType;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jline.utils.Levenshtein;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConfigKeyValidator {
     private static final String ROOT = "aitta";
+
+    /** What to do about a removed key whose nearest key would be bad advice, as token-file is for quota-file. */
+    private static final Map<String, String> REMOVED = Map.of(
+            "aitta.security.quota-file", "Remove it, and put its quotas into the section aitta.quota.table",
+            "aitta.split.spread-size", "Remove it");
 
     private final ConfigObject reference;
     private final List<String> paths = new ArrayList<>();
@@ -48,10 +54,9 @@ final class ConfigKeyValidator {
     }
 
     private void check(ConfigValue given, @Nullable ConfigValue known, String path) {
-        if (path.equals("aitta.security.quota-file")) {
-            // The nearest key would be token-file, which is bad advice.
-            throw new ConfigException(path + " (" + ConfigSection.where(given.origin())
-                    + ") no longer exists. Remove it, and put its quotas into the section aitta.quota.table");
+        if (REMOVED.containsKey(path)) {
+            throw new ConfigException(
+                    path + " (" + ConfigSection.where(given.origin()) + ") no longer exists. " + REMOVED.get(path));
         }
         if (known == null) {
             throw unknown(path, originOf(given), nearest(path));

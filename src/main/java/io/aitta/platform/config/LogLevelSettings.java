@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 /**
  * The section {@code aitta.log-level}.
  *
- * @param levels by the {@linkplain MovedLoggers current} name of a logger, in upper case
+ * @param levels by the name of a logger, in upper case
  */
 public record LogLevelSettings(Map<String, String> levels) {
     /** The logger of the audit log, whose level cannot be changed: that would hide the change itself. */
@@ -27,10 +27,7 @@ public record LogLevelSettings(Map<String, String> levels) {
             String level = section.string(key).toUpperCase(Locale.ROOT);
             section.require(LEVELS.contains(level), key, "one of " + String.join(", ", LEVELS));
             section.require(!name.equals(AUDIT_LOGGER), key, "left out, because the audit log cannot be turned off");
-            String current = MovedLoggers.currentName(name);
-            if (current.equals(name) || !levels.containsKey(current)) {
-                levels.put(current, level);
-            }
+            levels.put(name, level);
         });
         return new LogLevelSettings(Map.copyOf(levels));
     }

@@ -12,7 +12,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.slf4j.LoggerFactory;
 
 /**
  * All settings of a node, checked once when it starts. Each of these sources takes precedence over those before it:
@@ -37,9 +36,6 @@ public record Settings(
      * application.
      */
     private static final String WIRING = "aitta/application.conf";
-
-    /** A setting of release 0.5.0, which a node still accepts. */
-    private static final String SPREAD_SIZE = "aitta.split.spread-size";
 
     /** The configuration key that each option of {@code serve} sets. */
     private static final Map<String, String> FLAGS = Map.ofEntries(
@@ -99,11 +95,6 @@ public record Settings(
                         .withFallback(wiring)
                         .withFallback(reference),
                 options);
-        if (merged.hasPath(SPREAD_SIZE)) {
-            LoggerFactory.getLogger(Settings.class)
-                    .warn("{} has no effect, because more nodes no longer split a table. Remove it", SPREAD_SIZE);
-            merged = merged.withoutPath(SPREAD_SIZE);
-        }
         new ConfigKeyValidator(known).check(merged.root());
         return read(merged);
     }

@@ -7,7 +7,6 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.common.Feature;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.platform.security.AccessDenied;
@@ -184,16 +183,6 @@ public final class Request extends Arguments {
         } catch (AccessDenied revoked) {
             throw Errors.of(ApiException.of(revoked));
         }
-    }
-
-    /** Like {@link #readableKeys}, for the primary that runs a search. A primary of release 0.5.0 would ignore the prefixes. */
-    public KeyPrefixes searchableKeys() {
-        var readable = readableKeys();
-        if (!readable.isAll()) {
-            RedisException.requireEnabled(
-                    Feature.KEY_GRANTS, tableSettings().getClusterVersion(), "a search with a key prefix");
-        }
-        return readable;
     }
 
     public TableSettings tableSettings() {

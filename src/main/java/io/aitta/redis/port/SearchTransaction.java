@@ -39,7 +39,7 @@ final class SearchTransaction {
                 commands.stream().map(each -> each.from(0)).toList(),
                 exec.client.isResp3(),
                 services.limits().requestBytes(),
-                exec.searchableKeys());
+                exec.readableKeys());
         return new Plan.Async(() -> {
             long deadlineNanos = services.deadline();
             return services.routing().acrossSwitch(table, deadlineNanos, routes -> services.node()

@@ -57,10 +57,7 @@ public final class RowWriter implements Pump.Sink<Object> {
     private final AittaTable table;
     private final boolean ifAbsent;
     private final boolean resumed;
-    private final SetBatcher<Row> strings;
-
-    /** Separate from the strings, because a cluster before version 5 rejects these batches, whose rows are then sent alone. */
-    private final SetBatcher<Row> collections;
+    private final SetBatcher<Row> batcher;
 
     private final Cache<ByteString, Attempt> attempts = CacheBuilder.newBuilder()
             .concurrencyLevel(1)
@@ -72,8 +69,7 @@ public final class RowWriter implements Pump.Sink<Object> {
         this.table = table;
         this.ifAbsent = ifAbsent;
         this.resumed = resumed;
-        strings = new SetBatcher<>(this::writeAlone, this::writeTogether);
-        collections = new SetBatcher<>(this::writeAlone, this::writeTogether);
+        batcher = new SetBatcher<>(this::writeAlone, this::writeTogether);
     }
 
     /** Whether an error says that one key does not fit, so that a transfer can report the key and continue. */
@@ -134,7 +130,7 @@ public final class RowWriter implements Pump.Sink<Object> {
         if (ifAbsent || row.offset() > 0 || isPartOfString) {
             return writeAlone(row);
         }
-        return (row.isString() ? strings : collections).set(row, row.bytes()).thenApply(written -> true);
+        return batcher.set(row, row.bytes()).thenApply(written -> true);
     }
 
     private CompletionStage<List<WriteOutcome>> writeTogether(List<Row> rows) {

@@ -17,8 +17,7 @@ import java.util.Set;
  * @param withIdleCore the nodes with enough idle CPU to run another busy partition
  * @param straddling by partition, the fraction of its table's requests that has keys in both of its halves and nowhere
  *     else. These requests would cross partitions after its split. Partitions without such requests are missing
- * @param nodes the capacity of the nodes. A node is missing until it has measured its CPU time for long enough, and if it
- *     runs release 0.5.0
+ * @param nodes the capacity of the nodes. A node is missing until it has measured its CPU time for long enough
  */
 public record ClusterUsage(
         DiskCapacity disks,

@@ -1,6 +1,5 @@
 package io.aitta.topology.reconciler;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.LoadCommand;
@@ -9,7 +8,6 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.AbortSwitch;
 import io.aitta.topology.TopologyCommand.CancelLoad;
-import io.aitta.topology.Upgrade;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -115,13 +113,12 @@ public final class LoadSupervisor {
         if (topology.loads().isEmpty() || !hasMajority(topology, up)) {
             return List.of();
         }
-        boolean hasHeartbeats = new Upgrade(topology).isSupportedByAll(Feature.SUPERVISED_LOADS);
         var due = new ArrayList<TopologyCommand>();
         for (LoadInfo load : topology.loads()) {
             Timers known = before.get(load.generation());
             Timers ofLoad = Objects.requireNonNullElseGet(known, Timers::new);
             timers.put(load.generation(), ofLoad);
-            advance(ofLoad, load, known == null ? 0 : elapsedNanos, hasHeartbeats);
+            advance(ofLoad, load, known == null ? 0 : elapsedNanos);
             commandFor(load, ofLoad).ifPresent(due::add);
         }
         return due;
@@ -132,11 +129,11 @@ public final class LoadSupervisor {
         return 2 * voters.stream().filter(up::contains).count() > voters.size();
     }
 
-    private static void advance(Timers timers, LoadInfo load, long nanos, boolean hasHeartbeats) {
+    private static void advance(Timers timers, LoadInfo load, long nanos) {
         timers.switchingNanos = load.switchEpoch() == timers.switchEpoch ? timers.switchingNanos + nanos : 0;
         timers.switchEpoch = load.switchEpoch();
-        timers.silentNanos = hasHeartbeats ? timers.silentNanos + nanos : 0;
-        timers.stalledNanos = hasHeartbeats ? timers.stalledNanos + (load.pausesTable() ? nanos : 0) : 0;
+        timers.silentNanos += nanos;
+        timers.stalledNanos += load.pausesTable() ? nanos : 0;
     }
 
     private Optional<TopologyCommand> commandFor(LoadInfo load, Timers ofLoad) {

@@ -15,8 +15,7 @@ import java.util.OptionalInt;
  *     writes
  * @param middleBucket the first bucket of the upper half, for the split that divides the bytes most evenly. Empty if the
  *     partition has one bucket, or is too small to tell
- * @param load empty if it is unknown: the primary has not had its role and these slots for long enough, or runs release
- *     0.5.0
+ * @param load empty if it is unknown: the primary has not had its role and these slots for long enough
  */
 public record PartitionUsage(
         PartitionId partition,

@@ -294,7 +294,7 @@ public final class Reconciler {
                 done.add(partition.id());
             } else if (voters.size() == 1 && times.isUp(voters.get(0))) {
                 Term after = termToExceed(now.topology(), partition.id());
-                now.submit(ReplicaCommand.Recover.of(partition.id(), voters.get(0), after));
+                now.submit(new ReplicaCommand.Recover(partition.id(), voters.get(0), after));
             }
         }
         return done;

@@ -3,7 +3,6 @@ package io.aitta.topology.reconciler;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.raft.Term;
-import java.util.List;
 
 /**
  * A command for a partition's primary. It is idempotent, and executed only while {@link #primary} is the primary in
@@ -36,12 +35,6 @@ public sealed interface ReplicaCommand {
      * Force recovery of the partition, because its majority is permanently lost. {@code primary} is the
      * survivor. It makes itself the whole group, and starts an election. The new recovery epoch is later than that of
      * {@code term}. Data that only other replicas had is lost.
-     *
-     * @param survivors is not read, but is part of the message in release 0.5.0
      */
-    record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors) implements ReplicaCommand {
-        public static Recover of(PartitionId partition, NodeId survivor, Term term) {
-            return new Recover(partition, survivor, term, List.of(survivor));
-        }
-    }
+    record Recover(PartitionId partition, NodeId primary, Term term) implements ReplicaCommand {}
 }

@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
 import io.aitta.common.Release;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.BeginLoadRequest;
@@ -92,9 +91,6 @@ final class LoadRules {
     private static TopologyBuilder begin(Topology topology, LoadCommand command, ByAdmin now) {
         BeginLoadRequest begin = command.getBegin();
         String name = command.getTable();
-        if (Integer.compareUnsigned(begin.getPartitions(), 1) > 0) {
-            Validation.requireFeature(topology, Feature.PARTIAL_MERGES, "partitions");
-        }
         checkFields(begin);
         TableInfo defined = TableRules.define(
                 topology, begin.getDefinition().toBuilder().setName(name).build(), now);

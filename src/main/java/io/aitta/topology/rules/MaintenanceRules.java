@@ -88,7 +88,6 @@ public final class MaintenanceRules {
 
     private static TopologyBuilder begin(Topology topology, MaintenanceCommand command, ByAdmin now) {
         BeginMaintenanceRequest request = command.getRequest();
-        Validation.requireFeature(topology, Feature.MAINTENANCE, "node maintenance");
         long millis = request.getDurationMillis();
         Validation.rejectField(
                 millis < MIN_MILLIS || millis > Maintenances.MAX_MILLIS,
@@ -150,7 +149,6 @@ public final class MaintenanceRules {
     }
 
     private static TopologyBuilder endEarly(Topology topology, EndMaintenanceRequest request) {
-        Validation.requireFeature(topology, Feature.MAINTENANCE, "node end-maintenance");
         var next = topology.toBuilder();
         select(topology, request.getNodesList(), request.getZone()).stream()
                 .map(id -> Validation.node(topology, id))

@@ -169,11 +169,6 @@ final class TableRules {
     private static TopologyBuilder alter(Topology topology, AlterTableRequest alter) {
         Validation.checkOrdinaryTableName(alter.getName());
         Validation.rejectField(
-                alter.hasMerge(),
-                ErrorReason.BAD_OPTION,
-                "merge",
-                "this cluster merges tables without a backup; use the 'aitta' command of release 0.5.0 or newer");
-        Validation.rejectField(
                 alter.getOptions().equals(TableOptions.getDefaultInstance())
                         && !alter.getSharded()
                         && !alter.getManualSplits(),

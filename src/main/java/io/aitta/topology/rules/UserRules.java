@@ -48,12 +48,12 @@ final class UserRules {
                 "name",
                 "Redis clients send the name 'default' with any token; choose another one");
         checkGrants(topology, request.getGrantsList());
-        checkCredential(topology, request);
+        checkCredential(request);
         var user = User.newBuilder()
                 .setName(name)
                 .addAllGrants(request.getGrantsList())
                 .setNoScripts(request.getNoScripts())
-                .setNoFlush(!request.getFlush() && limitsFlush(topology))
+                .setNoFlush(!request.getFlush())
                 .setTokenHash(request.getTokenHash())
                 .setCertificate(request.getCertificate())
                 .setExpiresMillis(request.getExpiresMillis())
@@ -105,9 +105,8 @@ final class UserRules {
             user.setNoScripts(request.getNoScripts());
         }
         if (request.hasFlush()) {
-            Validation.requireFeature(topology, Feature.KEY_GRANTS, "flush");
             user.setNoFlush(!request.getFlush());
-        } else if (limitsFlush(topology) && !isWriter(before) && isWriter(user)) {
+        } else if (!isWriter(before) && isWriter(user)) {
             // A reader from before cluster version 6 had no right to keep.
             user.setNoFlush(true);
         }
@@ -119,11 +118,6 @@ final class UserRules {
                 : put(topology, user.build()).describe("user '%s' was altered", before.getName());
     }
 
-    /** Nodes of release 0.5.0 let every writer flush, so a record must not promise otherwise while they may be running. */
-    private static boolean limitsFlush(Topology topology) {
-        return Feature.KEY_GRANTS.isEnabledAt(topology.clusterVersion());
-    }
-
     private static boolean isWriter(UserOrBuilder user) {
         return user.getGrantsList().stream()
                 .anyMatch(grant -> grant.startsWith("read-write") || grant.startsWith("admin"));
@@ -132,7 +126,7 @@ final class UserRules {
     private static TopologyBuilder rotate(Topology topology, RotateTokenRequest request, ByAdmin now) {
         checkName(request.getName());
         checkHash(request.getTokenHash());
-        checkExpiry(topology, request.getExpiresMillis());
+        checkExpiry(request.getExpiresMillis());
         long overlap = request.getOverlapMillis();
         rejectField(
                 overlap < 0 || overlap > MAX_OVERLAP_MILLIS,
@@ -236,13 +230,12 @@ final class UserRules {
         check("name", () -> UserSyntax.checkName(name));
     }
 
-    private static void checkCredential(Topology topology, CreateUserRequest request) {
+    private static void checkCredential(CreateUserRequest request) {
         if (request.getCertificate().isEmpty()) {
             checkHash(request.getTokenHash());
-            checkExpiry(topology, request.getExpiresMillis());
+            checkExpiry(request.getExpiresMillis());
             return;
         }
-        Validation.requireFeature(topology, Feature.IDENTITIES, "certificate");
         check("certificate", () -> UserSyntax.checkIdentity(request.getCertificate()));
         rejectField(
                 !request.getTokenHash().isEmpty() || request.getExpiresMillis() != 0,
@@ -252,10 +245,7 @@ final class UserRules {
     }
 
     /** An expiry in the past is accepted, so that a restore brings an expired token back as expired. */
-    private static void checkExpiry(Topology topology, long millis) {
-        if (millis != 0) {
-            Validation.requireFeature(topology, Feature.IDENTITIES, "expires_millis");
-        }
+    private static void checkExpiry(long millis) {
         rejectField(
                 millis < 0 || millis > UserSyntax.MAX_EXPIRY_MILLIS,
                 ErrorReason.BAD_USER,
@@ -281,9 +271,6 @@ final class UserRules {
                 "the grants of a user have at most " + MAX_GRANT_CHARACTERS + " characters, not " + characters
                         + "; use prefixes such as 'orders.*' instead of lists of tables");
         check("grants", () -> grants.forEach(UserSyntax::checkGrant));
-        if (grants.stream().anyMatch(UserSyntax::hasPrefix)) {
-            Validation.requireFeature(topology, Feature.KEY_GRANTS, "a key prefix");
-        }
         if (grants.stream().anyMatch(grant -> grant.startsWith("monitor"))) {
             Validation.requireFeature(topology, Feature.MONITOR_ROLE, "the role monitor");
         }

@@ -36,7 +36,6 @@ import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
-import io.aitta.proto.v1.MergeStep;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.RebalanceRequest;
@@ -122,8 +121,8 @@ class AdminRejectionsTest {
                         "name another one"),
                 no(FinalizeUpgradeRequest.newBuilder(), "BAD_OPTION", "cluster_version", "0 is not a cluster version"),
                 no(CanStopRequest.newBuilder(), "BAD_OPTION", "nodes", "name either nodes or a zone"),
-                no(BeginMaintenanceRequest.newBuilder(), "UPGRADE_NOT_FINALIZED", "node maintenance", "version 6"),
-                no(EndMaintenanceRequest.newBuilder(), "UPGRADE_NOT_FINALIZED", "node end-maintenance", "version 6"),
+                no(BeginMaintenanceRequest.newBuilder(), "BAD_OPTION", "duration_millis", "1 second to 24 hours"),
+                no(EndMaintenanceRequest.newBuilder(), "BAD_OPTION", "nodes", "zone"),
                 no(UndrainNodeRequest.newBuilder(), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(RemoveNodeRequest.newBuilder().setForce(true), "NODE_NOT_FOUND", "node", "no node is named"),
                 no(
@@ -206,11 +205,6 @@ class AdminRejectionsTest {
                 no(RecordBackupRequest.newBuilder().setLocation("/b"), "BAD_OPTION", "started_millis", "after 1970"),
                 no(SetSettingRequest.newBuilder().setKey("a b"), "BAD_OPTION", "key", "no spaces"),
                 no(ResetSettingRequest.newBuilder().setKey("a b"), "BAD_OPTION", "key", "no spaces"),
-                no(
-                        AlterTableRequest.newBuilder().setName("default").setMerge(MergeStep.getDefaultInstance()),
-                        "BAD_OPTION",
-                        "merge",
-                        "release 0.5.0 or newer"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),

@@ -48,8 +48,7 @@ class ApiRouteTest {
                         "BrowseElements READ_DATA",
                         "GetConfig READ",
                         "ListLoggers READ",
-                        "GetLogger READ",
-                        "SetLogger CHANGE");
+                        "GetLogger READ");
     }
 
     @Test

@@ -2,8 +2,6 @@ package io.aitta.api.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
@@ -11,9 +9,6 @@ import io.aitta.platform.config.TestSettings;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.ListLoggersRequest;
-import io.aitta.proto.v1.SetLoggerRequest;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.AfterAll;
@@ -34,12 +29,9 @@ class LogLevelsTest {
     private static CompletionStage<? extends Message> respond(MethodDescriptor method, Message request, Call call) {
         return switch (method.getName()) {
             case "ListLoggers" -> LogLevels.listLoggers(ListLoggersRequest.getDefaultInstance());
-            case "GetLogger" ->
+            default ->
                 LogLevels.getLogger(
                         GetLoggerRequest.newBuilder().mergeFrom(request).build());
-            default ->
-                LogLevels.setLogger(
-                        SetLoggerRequest.newBuilder().mergeFrom(request).build());
         };
     }
 
@@ -63,23 +55,6 @@ class LogLevelsTest {
     }
 
     @Test
-    void theOldNameOfAMovedLoggerStillApplies() {
-        var old = (Logger) LoggerFactory.getLogger("io.aitta." + "health.InLogbackFile");
-        old.setLevel(Level.TRACE);
-        var settings = TestSettings.live(Map.of());
-        LogLevels.follow(settings);
-        settings.setClusterValues(Map.of("aitta.log-level.io.aitta." + "search.InSetting", "trace"));
-
-        assertThat(LoggerFactory.getLogger("io.aitta.platform.health.InLogbackFile")
-                        .isTraceEnabled())
-                .isTrue();
-        var moved = LoggerFactory.getLogger("io.aitta.redis.search.InSetting");
-        assertThat(moved.isTraceEnabled()).isTrue();
-        settings.setClusterValues(Map.of());
-        assertThat(moved.isTraceEnabled()).isFalse();
-    }
-
-    @Test
     void allLoggersAreListed() {
         LoggerFactory.getLogger(NAME);
         assertThat(server.get("/aitta/v1/loggers").body()).contains("{\"name\":\"" + NAME + "\"", "{\"name\":\"ROOT\"");
@@ -87,14 +62,7 @@ class LogLevelsTest {
 
     @Test
     void invalidInputIsRejectedWithTheValidValues() {
-        assertThat(put(NAME, "DEBUG").body()).contains("BAD_OPTION", "aitta config set log-level." + NAME);
-        assertThat(put("../etc".replace("/", "%2F"), "INFO").body()).contains("BAD_LOGGER_NAME");
+        assertThat(server.get("/aitta/v1/loggers/..%2Fetc").body()).contains("BAD_LOGGER_NAME");
         assertThat(server.get("/aitta/v1/loggers/no.such.logger").statusCode()).isEqualTo(404);
-    }
-
-    private static HttpResponse<String> put(String name, String level) {
-        return server.send(server.request("/aitta/v1/loggers/" + name)
-                .header("Content-Type", "application/json")
-                .PUT(HttpRequest.BodyPublishers.ofString("{\"level\":\"" + level + "\"}")));
     }
 }

@@ -239,12 +239,6 @@ class KvServiceTest {
                 CompletableFuture.completedFuture(new WriteReply.Unknown("the primary went away"));
         var withId = RequestHeader.newBuilder().setRequestId("id");
         rejected(() -> kv.set(set("k", "v").setHeader(withId).build()))
-                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED");
-        open.topology.publish(FakeTopology.of(4, "default", 16).toBuilder()
-                .setClusterVersion(6)
-                .build());
-
-        rejected(() -> kv.set(set("k", "v").setHeader(withId).build()))
                 .with(Code.UNAVAILABLE, "OUTCOME_UNKNOWN")
                 .toBeRetried();
         var batch = MultiDeleteRequest.newBuilder()

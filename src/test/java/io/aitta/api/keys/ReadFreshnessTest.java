@@ -11,7 +11,6 @@ import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.TableOptions;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ReadFreshnessTest {
@@ -33,14 +32,10 @@ class ReadFreshnessTest {
         var topology = FakeTopology.of(3, "t", 16, TableOptions.getDefaultInstance()).toBuilder();
         topology.getTablesBuilderList().forEach(table -> table.getMergeBuilder().setId(7));
         var paused = new RoutingTable(topology.build()).table("t");
-        var ofMerge = RequestHeader.newBuilder().setMergeId(7).build();
         var strong = ReadConsistency.READ_CONSISTENCY_STRONG;
 
-        for (var header : List.of(NOTHING_SEEN, ofMerge)) {
-            assertThatThrownBy(() -> ReadFreshness.of(strong, 0, header, paused))
-                    .hasMessageContaining("Start all nodes with release 0.5.0");
-        }
-        assertThatThrownBy(() -> level(strong, 0, ofMerge)).hasMessageContaining("merge_id must be 0");
+        assertThatThrownBy(() -> ReadFreshness.of(strong, 0, NOTHING_SEEN, paused))
+                .hasMessageContaining("Start all nodes with release 0.5.0");
     }
 
     @Test

@@ -272,12 +272,9 @@ class PeerConnectionsTest {
         Await.until("a message arrives", Duration.ofSeconds(10), () -> received.contains(message(2)));
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {5, 6})
-    void fromVersionSixOnlyAConnectionsFirstHeartbeatListsAllNodes(int version) throws Exception {
-        topology = topologyWith("directory-of-").toBuilder()
-                .setClusterVersion(version)
-                .build();
+    @Test
+    void onlyAConnectionsFirstHeartbeatListsAllNodes() throws Exception {
+        topology = topologyWith("directory-of-");
         var one = open(N1, 1);
         try (var port = new ServerSocket(0, 8, InetAddress.getByName(HOST))) {
             one.sees(one.member(), memberAt(N2, 2, port.getLocalPort()));
@@ -287,8 +284,8 @@ class PeerConnectionsTest {
                     socket.getOutputStream().write(in.readNBytes(PeerFrames.MAGIC.size()));
                     assertThat(nextHeartbeat(in).getReachableList()).containsExactly("n1");
                     var second = nextHeartbeat(in);
-                    assertThat(second.getIsDelta()).isEqualTo(version == 6);
-                    assertThat(second.getReachableCount()).isEqualTo(version == 6 ? 0 : 1);
+                    assertThat(second.getIsDelta()).isTrue();
+                    assertThat(second.getReachableCount()).isZero();
                 }
             }
         }

@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumDescriptor;
@@ -51,6 +52,13 @@ class PeerFixturesTest {
     private static final String HEARTBEAT = "heartbeat";
     private static final HexFormat HEX = HexFormat.of();
     private static final CBORMapper CBOR = new CBORMapper();
+
+    /** The property of Recover that release 0.6.0 sends but does not read. It decodes a missing one as null. */
+    private static final String UNREAD = "survivors";
+
+    /** The fields and messages that release 0.6.0 neither writes nor reads. Their numbers are reserved. */
+    private static final List<String> RESERVED =
+            List.of(".Script.no_cluster ", ".RowAt", ".CrossSlotRequestsEntry", ".HotSlot.key ");
 
     private static ActorTestKit kit;
     private static Serialization pekko;
@@ -104,6 +112,7 @@ class PeerFixturesTest {
     /** More properties are allowed, because an older release ignores them. */
     private static void hasAllOf(JsonNode old, JsonNode now, String path) {
         if (old.isObject()) {
+            ((ObjectNode) old).remove(UNREAD);
             old.fieldNames().forEachRemaining(name -> hasAllOf(old.get(name), now.path(name), path + "." + name));
         } else if (old.isArray()) {
             for (int i = 0; i < old.size(); i++) {
@@ -137,6 +146,7 @@ class PeerFixturesTest {
         var removed = new ArrayList<>(Files.readAllLines(release.resolve("record-fields.txt")));
         assertThat(removed).isNotEmpty();
         removed.removeAll(recordFields());
+        removed.removeIf(line -> RESERVED.stream().anyMatch(line::contains));
         assertThat(removed).isEmpty();
     }
 

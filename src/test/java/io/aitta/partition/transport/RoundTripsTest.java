@@ -50,7 +50,6 @@ class RoundTripsTest {
     @Test
     void aBatchWithoutAValidEchoIsNoSample() {
         now = 1_000_000 * MILLI;
-        own.heard(batch(NEAR, 0, 0), now);
         own.heard(batch(NEAR, 1, 0), now);
         assertThat(own.nanosTo(NEAR)).isZero();
 

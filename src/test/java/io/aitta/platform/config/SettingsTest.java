@@ -92,13 +92,8 @@ class SettingsTest {
     }
 
     @Test
-    void theFormerSpreadSizeIsIgnored() {
-        var settings = Settings.of(Map.of("aitta.split.spread-size", "64 MiB"));
-        assertThat(settings.config().hasPath("aitta.split.spread-size")).isFalse();
-    }
-
-    @Test
-    void theFormerQuotaFileIsRejectedWithItsReplacement() {
+    void aRemovedKeyIsNotMistakenForAMisspeltOne() {
+        rejected(overriding("aitta.split.spread-size", "64 MiB"), "no longer exists. Remove it");
         rejected(overriding("aitta.security.quota-file", "quotas"), "no longer exists", "aitta.quota.table");
     }
 

@@ -3,7 +3,6 @@ package io.aitta.topology.reconciler;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.common.Release;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -111,26 +110,6 @@ class LoadSupervisorTest {
 
         pass(45);
         assertThat(changes).isEmpty();
-        pass(1);
-        assertThat(topology.loads()).isEmpty();
-    }
-
-    @Test
-    void onlySwitchesAreSupervisedWhileANodeCannotSendHeartbeats() {
-        var node = topology.node(new NodeId("n3")).orElseThrow();
-        topology = topology.toBuilder()
-                .setClusterVersion(5)
-                .put(node.withRelease(new Release("0.5.0", 4, 5)))
-                .build();
-        begin("t", LoadMode.LOAD_MODE_MERGE, "merge");
-        accept(step("t").setBeginSwitch(true));
-
-        pass(HOUR);
-        assertThat(changes).singleElement().asString().contains("was aborted");
-
-        topology = topology.toBuilder().put(node).build();
-        pass(44);
-        assertThat(topology.loads()).hasSize(1);
         pass(1);
         assertThat(topology.loads()).isEmpty();
     }

@@ -329,16 +329,13 @@ class MoveStepsTest {
         @Test
         void aRecoveryIsAllowedOnlyWhileInProgressAndForItsOnlySurvivor() {
             var survivors = List.of(id("n2"));
-            var recover = new ReplicaCommand.Recover(P, id("n2"), TERM, survivors);
+            var recover = new ReplicaCommand.Recover(P, id("n2"), TERM);
             PartitionInfo calm = PartitionInfo.bootstrapped(P, survivors);
             assertThat(MoveSteps.allows(topology(calm, Moves.NONE), recover)).isFalse();
             assertThat(MoveSteps.allows(topology(calm.withRecovering(true), Moves.NONE), recover))
                     .isTrue();
             PartitionInfo others = PartitionInfo.bootstrapped(P, List.of(id("n2"), id("n3")));
             assertThat(MoveSteps.allows(topology(others.withRecovering(true), Moves.NONE), recover))
-                    .isFalse();
-            var ofEarlierRelease = new ReplicaCommand.Recover(P, id("n2"), TERM, others.voters());
-            assertThat(MoveSteps.allows(topology(others.withRecovering(true), Moves.NONE), ofEarlierRelease))
                     .isFalse();
         }
 

@@ -718,8 +718,7 @@ class ReconcilerTest {
     void theSurvivorGetsRecoveryCommandsUntilItIsTheGroup() {
         partitions.set(0, partition(0, "n1").withRecovering(true));
         report(group(id(0), "n1", "n2", "n3").notServing());
-        assertThat(decide().commands())
-                .containsExactly(new ReplicaCommand.Recover(id(0), node("n1"), Term.ZERO, ids("n1")));
+        assertThat(decide().commands()).containsExactly(new ReplicaCommand.Recover(id(0), node("n1"), Term.ZERO));
         report(group(id(0), "n1"));
         assertThat(decide().writes()).containsExactly(new TopologyCommand.ReportRecovered(List.of(id(0))));
     }

@@ -9,7 +9,6 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.topology.LoadInfo;
-import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import java.util.List;
 import java.util.Set;
@@ -118,15 +117,9 @@ class LoadRulesTest {
     }
 
     @Test
-    void aMergeIntoSeveralPartitionsNeedsVersionSixAndKeepsTheTableSharded() {
+    void aMergeIntoSeveralPartitionsKeepsTheTableSharded() {
         var merge = begin(LoadMode.LOAD_MODE_MERGE);
         merge.getBeginBuilder().setPartitions(2);
-        Topology old = cluster.topology().toBuilder().setClusterVersion(5).preview();
-        assertThat(TopologyState.decide(old, TopologyDriver.byAdmin(merge.build(), Set.of(id("n1"), id("n2")))))
-                .isInstanceOfSatisfying(
-                        Decision.Rejected.class,
-                        rejected -> assertThat(rejected.rejection().message()).contains("needs cluster version 6"));
-
         cluster.accept(merge.build());
         cluster.accept(step().setCommitSwitch(beginSwitch()).build());
 

@@ -6,7 +6,6 @@ import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.common.Release;
 import io.aitta.proto.record.v1.MaintenanceCommand;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -146,14 +145,5 @@ class MaintenanceRulesTest {
         var removal = AdminRequests.moveReplica(
                 "default", 0, Optional.of(id("n2")), Optional.empty(), false, OptionalLong.empty());
         assertThat(cluster.rejected(removal).reason()).isEqualTo(ErrorReason.QUORUM_AT_RISK);
-    }
-
-    @Test
-    void aClusterThatMayStillHaveNodesOfRelease050HasNoMaintenance() {
-        var old = cluster.topology().toBuilder()
-                .setClusterVersion(Release.CURRENT.minVersion())
-                .preview();
-        assertThat(AdminRules.invalidField(old, begin(MINUTE, false, "n1")))
-                .hasValueSatisfying(no -> assertThat(no.reason()).isEqualTo(ErrorReason.UPGRADE_NOT_FINALIZED));
     }
 }

@@ -74,13 +74,10 @@ class UserRulesTest {
     }
 
     @Test
-    void prefixesAndTheRightToFlushWaitForClusterVersion6() {
-        assertThat(decide(create("app", "a").addGrants("read-write:t/cart:"))).startsWith("UPGRADE_NOT_FINALIZED");
-        decide(create("app", "a").addGrants("read-write:t"));
-        assertThat(decide(alter().setFlush(false))).startsWith("UPGRADE_NOT_FINALIZED");
-        decide(create("reader", "r"));
-
-        topology = topology.toBuilder().setClusterVersion(6).build();
+    void onlyAWriterFromBeforeClusterVersion6KeepsTheRightToFlush() {
+        // Such users have no no_flush, like those who were given the right.
+        decide(create("app", "a").addGrants("read-write:t").setFlush(true));
+        decide(create("reader", "r").setFlush(true));
 
         decide(alter().addGrants("read-write:t,u/cart:"));
         decide(alter().setName("reader").addGrants("read-write:t"));
@@ -113,20 +110,7 @@ class UserRulesTest {
     }
 
     @Test
-    void certificatesAndExpiriesWaitForTheUpgradeToBeFinalized() {
-        topology = topology.toBuilder().setClusterVersion(5).build();
-        decide(create("app", "a"));
-        for (var command : List.of(
-                certified("web", "CN=web"),
-                create("web", "b").setExpiresMillis(1),
-                rotate("b", 0).setExpiresMillis(1))) {
-            assertThat(decide(command)).startsWith("UPGRADE_NOT_FINALIZED");
-        }
-    }
-
-    @Test
     void aCertificateIdentityBelongsToOneUserWhoHasNoToken() {
-        topology = topology.toBuilder().setClusterVersion(6).build();
         assertThat(decide(certified("app", "CN=app"))).isEqualTo("changed");
         assertThat(decide(certified("app", "CN=app"))).isEqualTo("unchanged");
         assertThat(decide(certified("web", "spiffe://example.org/web"))).isEqualTo("changed");
@@ -146,7 +130,6 @@ class UserRulesTest {
 
     @Test
     void anOverlapDoesNotExtendAnExpiry() {
-        topology = topology.toBuilder().setClusterVersion(6).build();
         decide(create("app", "a").setExpiresMillis(1_200));
         decide(rotate("b", 500).setExpiresMillis(9_000));
 

@@ -2,7 +2,6 @@ package io.aitta.redis.commands.scripts;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.common.keys.KeyPrefixes;
@@ -106,10 +105,6 @@ public final class ScriptCall {
             throw Scripts.notFound();
         } else if (isReadOnlyCommand && script().getWrites()) {
             throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
-        }
-        if (script().hasCallerKeys()) {
-            RedisException.requireEnabled(
-                    Feature.KEY_GRANTS, call.table().getClusterVersion(), "a script with a key prefix");
         }
         keyCount = (int) count;
         isReadOnly = isReadOnlyCommand || hasNoWritesFlag(script());

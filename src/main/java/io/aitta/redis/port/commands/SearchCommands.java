@@ -67,7 +67,7 @@ final class SearchCommands {
         }
         var arguments = new ArrayList<>(List.of(ByteString.copyFromUtf8(request.command.name())));
         arguments.addAll(request.from(1));
-        var query = new Query.Search(arguments, request.client.isResp3(), maxBytes, request.searchableKeys());
+        var query = new Query.Search(arguments, request.client.isResp3(), maxBytes, request.readableKeys());
         return new Plan.Async(() -> request.services
                 .node()
                 .partitions()

@@ -6,7 +6,6 @@ import static io.aitta.redis.commands.DataCommand.Access.READ;
 import static io.aitta.redis.commands.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.IndexRows;
@@ -321,9 +320,6 @@ public final class IndexCommands {
     private static Action seal(Invocation call) {
         if (call.size() > 2) {
             throw RedisException.syntax();
-        } else if (call.size() == 2) {
-            RedisException.requireEnabled(
-                    Feature.SPLIT_SEAL_EPOCHS, call.table().getClusterVersion(), "epoch");
         }
         var splitEpoch = call.size() == 2 ? Optional.of(call.integer(1)) : Optional.<Long>empty();
         return keys -> {

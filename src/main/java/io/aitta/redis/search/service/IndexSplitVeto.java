@@ -1,7 +1,6 @@
 package io.aitta.redis.search.service;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.orchestrator.SplitVeto;
@@ -29,11 +28,10 @@ public record IndexSplitVeto(PartitionAccess partitions) implements SplitVeto {
 
     @Override
     public CompletionStage<Boolean> seal(PartitionId partition, Topology topology, long deadlineNanos) {
-        var command = RedisCommand.newBuilder().addArguments(ByteString.copyFromUtf8("ft._seal"));
-        if (Feature.SPLIT_SEAL_EPOCHS.isEnabledAt(topology.clusterVersion())) {
-            command.addArguments(ByteString.copyFromUtf8(
-                    Long.toString(topology.epoch().next().value())));
-        }
+        var command = RedisCommand.newBuilder()
+                .addArguments(ByteString.copyFromUtf8("ft._seal"))
+                .addArguments(ByteString.copyFromUtf8(
+                        Long.toString(topology.epoch().next().value())));
         var request = RedisRequest.newBuilder()
                 .setTable(TableSettings.newBuilder().setClusterVersion(topology.clusterVersion()))
                 .addCommands(command);

@@ -153,9 +153,7 @@ final class CheckCommand extends CliCommand {
     }
 
     private static String text(CheckClusterResponse check) {
-        // Release 0.5.0 sends no counts.
-        String size =
-                check.hasCounts() ? CountsReport.summary(check.getCounts()) : Text.count(check.getNodesCount(), "node");
+        String size = CountsReport.summary(check.getCounts());
         var text =
                 new StringBuilder(Text.label(check.getVerdict()) + ": " + size + ", epoch " + check.getEpoch() + "\n");
         String trouble = CountsReport.trouble(check.getCounts().getTotal());

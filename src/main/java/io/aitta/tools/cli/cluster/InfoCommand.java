@@ -5,6 +5,7 @@ import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.ProcessUsage;
+import io.aitta.proto.v1.TableCounts;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
 import io.aitta.tools.cli.command.FollowMixin;
@@ -149,7 +150,7 @@ final class InfoCommand extends AdminCliCommand {
         return "epoch " + info.getEpoch() + ", " + responded + " of " + info.getNodesCount() + " nodes responded, "
                 + rate(all.getReadsPerSecond()) + " reads/s, " + rate(all.getWritesPerSecond()) + " writes/s, "
                 + rate(all.getFailuresPerSecond()) + " failed/s, cluster version " + info.getClusterVersion()
-                + (info.hasCounts() ? "\n" + CountsReport.summary(info.getCounts()) : "");
+                + "\n" + CountsReport.summary(info.getCounts());
     }
 
     private static String memory(long residentBytes) {
@@ -161,9 +162,8 @@ final class InfoCommand extends AdminCliCommand {
     }
 
     private static String trouble(GetInfoResponse info, TableStatus table) {
-        // Release 0.5.0 sends no counts.
-        var counts = info.getCounts().getTablesMap().get(table.getTable());
-        return counts != null ? CountsReport.trouble(counts) : "unknown";
+        return CountsReport.trouble(
+                info.getCounts().getTablesOrDefault(table.getTable(), TableCounts.getDefaultInstance()));
     }
 
     private static String rate(double perSecond) {

@@ -2,7 +2,6 @@ package io.aitta.tools.cli.cluster;
 
 import io.aitta.client.AittaException;
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadMode;
@@ -89,11 +88,6 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
                 .build();
         var loader = TableLoader.begin(
                 LoadTarget.of(client()), request, new LoadDisplay(progress, this::warn), () -> isStopped);
-        if (loader.load().getPartitionsCount() != partitions) {
-            // An orchestrator of release 0.5.0 ignores the number.
-            cancel(loader);
-            throw CommandException.rejected(Feature.PARTIAL_MERGES.notEnabled("--partitions"));
-        }
         try (var interrupts = InterruptHandler.onCtrlC(() -> isStopped = true)) {
             RowTotals copied = loader.merge();
             loader.finish(List.of());

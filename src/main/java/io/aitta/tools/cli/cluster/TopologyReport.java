@@ -90,7 +90,7 @@ final class TopologyReport {
         return drains ? ("draining " + target).strip() : target;
     }
 
-    /** @param counts empty if they are unknown: for a past epoch, and from release 0.5.0 */
+    /** @param counts empty for a past epoch */
     static String tables(List<Table> tables, ClusterCounts counts) {
         return new TextTable<Table>()
                         .column("TABLE", Table::getName)

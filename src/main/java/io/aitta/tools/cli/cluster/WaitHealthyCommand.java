@@ -90,11 +90,8 @@ final class WaitHealthyCommand extends CliCommand {
     }
 
     private String success() {
-        // Release 0.5.0 sends no counts.
-        String size = last.hasCounts()
-                ? CountsReport.partitions(last.getCounts().getTotal().getPartitions()) + ", "
-                : "";
-        String checked = size + "epoch " + last.getEpoch() + "\n";
+        String checked = CountsReport.partitions(last.getCounts().getTotal().getPartitions()) + ", epoch "
+                + last.getEpoch() + "\n";
         return last.getAbsentZonesCount() == 0
                 ? "healthy: " + checked
                 : "any one node can be stopped, but " + String.join(" and ", last.getAbsentZonesList())

@@ -63,12 +63,6 @@ class CheckCommandTest extends SingleNodeFixture {
     private final Shell shell = new Shell(proxy.endpoints());
 
     @Test
-    void aNodeOfThePreviousReleaseCausesNoWrongCounts() {
-        proxy.stub(CheckClusterRequest.class, HEALTHY.toBuilder().clearCounts().build());
-        shell.run("check").prints("healthy: 1 node, epoch 50\n");
-    }
-
-    @Test
     void aHealthyClusterPrintsOneLineAndExitsWithZero() throws Exception {
         proxy.stub(CheckClusterRequest.class, HEALTHY);
         var result = shell.run("check");

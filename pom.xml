@@ -92,9 +92,6 @@
     <jedis.version>7.5.3</jedis.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <jetcd.version>0.8.3</jetcd.version>
-    <!-- The last release that runs on JDK 17. -->
-    <errorprone.version>2.42.0</errorprone.version>
-    <nullaway.version>0.12.15</nullaway.version>
   </properties>
 
   <dependencyManagement>
@@ -780,58 +777,6 @@
               <testClassesDirectory>${project.build.directory}/bench-classes</testClassesDirectory>
               <additionalClasspathElements><element>${project.build.testOutputDirectory}</element></additionalClasspathElements>
               <forkCount>1</forkCount>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <profile>
-      <!-- mvn compile -Plint: Error Prone and NullAway check src/main. -->
-      <id>lint</id>
-      <properties>
-        <!-- The checks that are off gave about 550 warnings about deliberate code. CONTRIBUTING.md has the reasons. -->
-        <aitta.lint.errorprone>-XepExcludedPaths:.*/generated-sources/.* -Xep:MissingSummary:OFF -Xep:OperatorPrecedence:OFF -Xep:BadImport:OFF -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:EnumOrdinal:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:FutureReturnValueIgnored:OFF</aitta.lint.errorprone>
-        <aitta.lint.nullaway>-Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=io.aitta -XepOpt:NullAway:UnannotatedSubPackages=io.aitta.proto</aitta.lint.nullaway>
-        <!-- picocli sets the fields with these annotations, so no constructor has to. -->
-        <aitta.lint.injected>picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.ArgGroup,picocli.CommandLine.Mixin,picocli.CommandLine.Spec,picocli.CommandLine.ParentCommand</aitta.lint.injected>
-      </properties>
-      <build>
-        <!-- In target/, Maven would find the classes up to date and check nothing. -->
-        <directory>${project.basedir}/target/lint</directory>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <!-- Error Prone needs the internals of javac. A process of its own keeps the -J options out of other builds. -->
-              <fork>true</fork>
-              <annotationProcessorPaths>
-                <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-                <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-              </annotationProcessorPaths>
-              <compilerArgs combine.children="append">
-                <arg>-Xplugin:ErrorProne ${aitta.lint.errorprone} ${aitta.lint.nullaway} -XepOpt:NullAway:ExcludedFieldAnnotations=${aitta.lint.injected}</arg>
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
-                <arg>-J-XX:ReservedCodeCacheSize=240m</arg>
-                <arg>-J-XX:+UseSerialGC</arg>
-                <arg>-J-Xms1g</arg>
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <arg>-Xmaxerrs</arg>
-                <arg>10000</arg>
-                <arg>-Xmaxwarns</arg>
-                <arg>10000</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-              </compilerArgs>
             </configuration>
           </plugin>
         </plugins>

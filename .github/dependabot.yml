@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: maven
-    directories: [/, /client]
+    directories: [/, /client, /src/lint]
     schedule:
       interval: weekly
     # A dependency belongs to the first group that matches it.
@@ -54,7 +54,7 @@ updates:
       - dependency-name: aitta
 
   - package-ecosystem: npm
-    directories: [/client/node, /examples/bullmq, /src/site]
+    directories: [/client/node, /examples/bullmq, /src/lint, /src/site]
     schedule:
       interval: monthly
     groups:

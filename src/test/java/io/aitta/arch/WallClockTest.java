@@ -51,6 +51,7 @@ class WallClockTest {
     }
 
     @Test
+    @SuppressWarnings("UnusedVariable") // Only the bytecode of the planted classes is read.
     void aCallAndAMethodReferenceAreBothFound() {
         class Calls {
             final Instant now = Instant.now();

@@ -45,7 +45,8 @@ class ScriptsTest {
     @Tag("slow")
     void everyScriptPassesShellcheck() throws Exception {
         Prerequisites.require(Programs.find("shellcheck").isPresent(), "shellcheck (Debian: shellcheck)");
-        var command = new ArrayList<>(List.of("shellcheck", "--color=never"));
+        var command = new ArrayList<>(
+                List.of("shellcheck", "--color=never", "src/main/resources/io/aitta/tools/cli/keys/watchdog.sh"));
         scripts().forEach(script -> command.add(script.toString()));
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         String told = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -34,8 +34,8 @@ class PlaintextTest {
     private static final String ELSEWHERE = "2130706433";
 
     @AutoClose
-    private final ServerSocketChannel listener =
-            ServerSocketChannel.open().bind(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0));
+    private final ServerSocketChannel listener = ServerSocketChannel.open()
+            .bind(new InetSocketAddress(InetAddress.getByAddress(new byte[] {127, 0, 0, 1}), 0));
 
     private final Endpoint elsewhere = new Endpoint(ELSEWHERE, listener.socket().getLocalPort());
 

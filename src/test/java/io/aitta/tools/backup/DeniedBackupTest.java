@@ -20,8 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A backup does not repeat a request that the cluster has denied. */
 @Timeout(60)
 class DeniedBackupTest {
-    private static final Rejected DENIAL =
-            new Rejected(Rejected.Kind.PRECONDITION, ErrorReason.PERMISSION_DENIED, "denied");
+    private final Rejected denial = new Rejected(Rejected.Kind.PRECONDITION, ErrorReason.PERMISSION_DENIED, "denied");
 
     private final AtomicInteger denied = new AtomicInteger();
 
@@ -47,7 +46,7 @@ class DeniedBackupTest {
                 return request;
             }
             denied.incrementAndGet();
-            throw DENIAL;
+            throw denial;
         };
     }
 
@@ -58,7 +57,7 @@ class DeniedBackupTest {
         var backup = new ScheduledBackup(
                 location, world, ScheduledBackup.Options.of(Scope.of("a")), now -> {}, warning -> {});
 
-        assertThatThrownBy(backup::run).isSameAs(DENIAL);
+        assertThatThrownBy(backup::run).isSameAs(denial);
 
         assertThat(denied).hasValue(1);
         assertThat(directory).isEmptyDirectory();
@@ -68,7 +67,7 @@ class DeniedBackupTest {
     void aScheduledBackupEndsWhenItLosesItsPermission() throws IOException {
         world.backUp(false, false);
         denyReadsAfter(0);
-        assertThatThrownBy(() -> world.backUp(false, false)).isSameAs(DENIAL);
+        assertThatThrownBy(() -> world.backUp(false, false)).isSameAs(denial);
         assertThat(denied).hasValue(1);
     }
 
@@ -77,7 +76,7 @@ class DeniedBackupTest {
         denyReadsAfter(10);
         var options = new ContinuousBackup.Options(Scope.CLUSTER, Duration.ofMillis(1), Optional.empty());
         try (var backup = new ContinuousBackup(world.repository, world, options, world.events)) {
-            assertThatThrownBy(backup::run).isSameAs(DENIAL);
+            assertThatThrownBy(backup::run).isSameAs(denial);
         }
     }
 }

@@ -8,9 +8,10 @@ import io.aitta.kv.CommandTable;
 import io.aitta.platform.metrics.CrossPartitionMeter;
 import io.aitta.platform.metrics.Metrics;
 import io.aitta.platform.metrics.Outcome;
+import io.aitta.platform.metrics.RecentRequests;
 import io.aitta.platform.metrics.RequestMetrics;
 import io.aitta.platform.metrics.RequestMetrics.Kind;
-import io.aitta.platform.metrics.RequestSampler;
+import io.aitta.platform.metrics.Sampler;
 import io.aitta.platform.metrics.SlowLog;
 import io.aitta.platform.metrics.SlowRequest;
 import io.aitta.platform.metrics.Tracing;
@@ -27,7 +28,7 @@ public final class RequestRecorder {
     private final RequestMetrics metrics;
     private final CrossPartitionMeter crossPartition;
     private final SlowLog slowLog;
-    private final RequestSampler sampler;
+    private final RecentRequests recentRequests;
     private final Tracing tracing;
     private final ErrorLog errorLog;
     private final CommandTable commands;
@@ -37,7 +38,7 @@ public final class RequestRecorder {
         this.metrics = metrics.requests();
         this.crossPartition = metrics.crossPartition();
         this.slowLog = metrics.slowLog();
-        this.sampler = metrics.sampler();
+        this.recentRequests = metrics.recentRequests();
         this.tracing = metrics.tracing();
         this.errorLog = new ErrorLog(metrics.errorsPerSecond());
     }
@@ -88,7 +89,6 @@ public final class RequestRecorder {
     public void blockedDone(RequestContext context) {
         streamDone(context);
         context.operation().blockedEnded(context.table(), context.kind());
-        countKeys(context);
         sample(context, System.nanoTime());
     }
 
@@ -101,7 +101,6 @@ public final class RequestRecorder {
 
     private void ended(RequestContext context, Outcome outcome, String outcomeName, long nanos) {
         context.operation().ended(context.table(), context.kind(), outcome, nanos);
-        countKeys(context);
         var command = context.command();
         boolean isOfApplication = context.kind() != Kind.OTHER || command != null;
         if (isOfApplication) {
@@ -119,13 +118,16 @@ public final class RequestRecorder {
         }
     }
 
+    /** Samples the request for {@code aitta top} and for the estimate of a split, by one random number. */
     private void sample(RequestContext context, long nowNanos) {
+        double draw = Sampler.draw();
+        countKeys(context, draw);
         long executionNanos = context.executionNanos();
-        double weight = sampler.draw(context.bytes(), executionNanos, nowNanos);
-        if (weight > 0) {
-            sampler.add(new RequestSampler.Sample(
+        double cost = RecentRequests.costOf(context.bytes(), executionNanos);
+        var sampler = recentRequests.samplerAt(nowNanos);
+        if (sampler.wants(cost, draw)) {
+            var sample = new RecentRequests.Sample(
                     nowNanos,
-                    weight,
                     OutsideText.name(context.table()),
                     context.firstKey(commands)
                             .map(TextSanitizer::escapedDistinctly)
@@ -135,11 +137,12 @@ public final class RequestRecorder {
                     context.clientWithoutPort(),
                     context.user(),
                     context.bytes(),
-                    executionNanos));
+                    executionNanos);
+            sampler.add(sample, cost, draw);
         }
     }
 
-    private void countKeys(RequestContext context) {
+    private void countKeys(RequestContext context, double draw) {
         var partition = context.partition();
         if (partition == null) {
             return;
@@ -151,7 +154,10 @@ public final class RequestRecorder {
             context.operation().crossedPartitions(partition.table());
         }
         if (context.mayCross()) {
-            crossPartition.mayCross(partition, () -> context.routingSample(commands));
+            var sampler = crossPartition.mayCross(partition);
+            if (sampler.wants(1, draw)) {
+                sampler.add(context.routingSample(commands), 1, draw);
+            }
         }
     }
 

@@ -329,7 +329,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             report.addAllEvents(node.metrics().events().events());
         }
         if (query.hasTop()) {
-            report.setTop(TopLists.of(node.metrics().sampler().window(System.nanoTime()), query.getTop()));
+            report.setTop(TopLists.of(node.metrics().recentRequests().window(System.nanoTime()), query.getTop()));
         }
         if (query.hasSlowLog()) {
             var wanted = query.getSlowLog();

@@ -117,7 +117,7 @@ public final class UsageMeter {
 
     /** Samples the traffic of the replicas and the usage of the CPUs. Call it about once a second. */
     void sample(long nowNanos) {
-        replicas.all().forEach(replica -> replica.traffic().tick(nowNanos));
+        replicas.all().forEach(replica -> replica.cost().tick(nowNanos));
         if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
             double load = system.getCpuLoad();
             // An unknown CPU usage is negative or NaN.
@@ -174,7 +174,7 @@ public final class UsageMeter {
                 .ifPresent(topology -> new CrossPartitionReports(metrics.crossPartition(), topology).addTo(report));
         long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
         double busyThreads = replicas.all().stream()
-                .mapToDouble(replica -> replica.traffic().busy())
+                .mapToDouble(replica -> replica.cost().busy())
                 .sum();
         if (cpuNanos.isFull()) {
             report.getCpuBuilder().setCores(cores).setUsedCores(usedCores());
@@ -222,7 +222,7 @@ public final class UsageMeter {
                 .setLastSlot(slots.last())
                 .setBytes(bytes)
                 .setLargestBucketBytes(Arrays.stream(buckets).max().orElse(0))
-                .setBusy(replica.traffic().busy());
+                .setBusy(replica.cost().busy());
         // The numbers differ if the partition has split since its slots were read.
         if (buckets.length == SplitPoints.buckets(slots)) {
             SplitPoints.halving(slots, Arrays.stream(buckets).asDoubleStream().toArray())
@@ -235,10 +235,6 @@ public final class UsageMeter {
                     .setMiddleBucket(load.middleBucket().orElse(0));
             load.hot().ifPresent(hot -> reported.setHotBucket(hot.bucket()).setHotPercent(hot.percent()));
         });
-        // The traffic of a coordinator does not depend on where its keys are.
-        replica.traffic().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
-                .setSlot(hot.slot())
-                .setPercent(hot.percent()));
         return usage.build();
     }
 
@@ -302,16 +298,12 @@ public final class UsageMeter {
     }
 
     private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {
-        var hot = usage.getHot();
         return new PartitionUsage(
                 id,
                 new SlotRange(usage.getFirstSlot(), usage.getLastSlot()),
                 usage.getBytes(),
                 usage.getLargestBucketBytes(),
                 usage.getBusy(),
-                usage.hasHot()
-                        ? Optional.of(new PartitionUsage.HotSlot(hot.getSlot(), hot.getPercent()))
-                        : Optional.empty(),
                 bucket(usage.getMiddleBucket()),
                 usage.hasLoad() ? Optional.of(of(usage.getLoad())) : Optional.empty());
     }

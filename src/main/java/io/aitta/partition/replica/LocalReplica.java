@@ -16,7 +16,6 @@ import io.aitta.partition.replica.flow.ReplicaCost;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WriteLimit;
 import io.aitta.partition.replica.flow.WriteThrottle;
-import io.aitta.partition.replica.flow.WriteTraffic;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
@@ -65,7 +64,6 @@ public final class LocalReplica implements SnapshotSource {
     private final Supplier<ClusterFacts> cluster;
     private final Runnable onSnapshotSent;
     private final ReplicaGauges gauges = new ReplicaGauges();
-    private final WriteTraffic traffic;
     private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
     private final WriteLimit writeLimit = new WriteLimit();
     private final AppendCoalescer appends = new AppendCoalescer();
@@ -121,7 +119,6 @@ public final class LocalReplica implements SnapshotSource {
         this.actor = actor;
         this.store = store;
         this.commands = commands;
-        this.traffic = new WriteTraffic(commands);
         this.generation = generation;
         this.progress = progress;
         this.reads = reads;
@@ -188,10 +185,6 @@ public final class LocalReplica implements SnapshotSource {
 
     public ReplicaGauges gauges() {
         return gauges;
-    }
-
-    public WriteTraffic traffic() {
-        return traffic;
     }
 
     public ReplicaCost cost() {

@@ -125,7 +125,6 @@ class PartitionProposer implements Proposer {
     }
 
     Proposal evaluate(List<Replica.Write> writes, int mostOperations, Status status) {
-        long beginNanos = System.nanoTime();
         var current = evaluatorFor(status);
         current.rejectGrowth(
                 local.id().equals(PartitionId.META) ? Optional.empty() : disks.growthRejection(status.membership()));
@@ -146,15 +145,16 @@ class PartitionProposer implements Proposer {
             requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), prefetching));
         }
         current.doubtTime(local.doubtMillis());
+        long beginNanos = local.nowNanos();
         var result = current.evaluateAtMicros(
-                requests, nowMicros(), monotonicMillis(), context.limits.batchBytes(), mostOperations);
-        var operations = new ArrayList<byte[]>();
+                requests, nowMicros(), beginNanos / 1_000_000, context.limits.batchBytes(), mostOperations);
+        int executed = 0;
         for (int position = 0; position < result.responses().size(); position++) {
             var write = batches.get(position);
             var outcomes = result.responses().get(position);
             for (int i = 0; i < outcomes.size(); i++) {
                 if (!WriteDelay.isSetAside(outcomes.get(i))) {
-                    operations.add(write.operations().get(i));
+                    executed++;
                 } else if (!Deferral.isDeferred(outcomes.get(i))) {
                     noteLockWait(write);
                 }
@@ -166,9 +166,10 @@ class PartitionProposer implements Proposer {
         result.deliveries().forEach((lane, outcome) -> proposal.writes()
                 .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
         polls.keySet().removeIf(lane -> !current.hasLane(lane));
-        long evaluatedNanos = System.nanoTime();
-        local.traffic().evaluated(operations, beginNanos, evaluatedNanos);
-        local.cost().evaluated(operations, evaluatedNanos - beginNanos);
+        local.cost().evaluated(executed, local.nowNanos() - beginNanos, () -> batches.stream()
+                .limit(result.responses().size())
+                .flatMap(write -> write.operations().stream())
+                .toList());
         return proposal;
     }
 

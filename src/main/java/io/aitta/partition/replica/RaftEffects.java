@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
+import io.aitta.partition.replica.flow.ReplicaCost;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.raft.Command;
@@ -121,14 +122,15 @@ final class RaftEffects {
             local.progress().beginApplying(index.value());
             inFlight.applying(index);
             local.cachedEntries.add(entry);
-            long beginNanos = System.nanoTime();
+            int weight = ReplicaCost.timingWeight(entry.size());
+            long beginNanos = weight > 0 ? System.nanoTime() : 0;
             local.callStore(() -> {
                 applyToStore(entry);
                 return null;
             });
-            long nanos = System.nanoTime() - beginNanos;
-            local.traffic().worked(nanos);
-            local.cost().applied(nanos);
+            if (weight > 0) {
+                local.cost().applied(System.nanoTime() - beginNanos, weight);
+            }
             inFlight.applied(index, entry.term());
         }
         if (!owned.equals(local.slots())) {

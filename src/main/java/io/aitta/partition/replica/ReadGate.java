@@ -572,7 +572,7 @@ public final class ReadGate {
     private Result readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         var outcomes = locks.get(gets, level, nowMillis, permission::recheck);
         readsServed.add(outcomes.size());
-        cost.read(gets.subList(0, outcomes.size()));
+        cost.read(gets, outcomes.size());
         return new Result(outcomes, progress.newestIndex(), permission.isLease);
     }
 }

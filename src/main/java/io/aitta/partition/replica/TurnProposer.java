@@ -170,7 +170,7 @@ final class TurnProposer implements Proposer {
                 attempt.run(transport);
                 return System.nanoTime() - beginNanos;
             });
-            resume(sender, () -> worked(nanos));
+            resume(sender, () -> local.cost().coordinated(nanos));
         });
     }
 
@@ -186,7 +186,7 @@ final class TurnProposer implements Proposer {
     private void proceed(Coordinator current) {
         long beginNanos = System.nanoTime();
         var messages = local.callStore(() -> current.proceed(attempt -> launch(current, attempt)));
-        worked(System.nanoTime() - beginNanos);
+        local.cost().coordinated(System.nanoTime() - beginNanos);
         messages.forEach(message ->
                 transport.send(message).thenAccept(response -> resume(current, () -> current.onResponse(response))));
         if (current.isEvaluated()) {
@@ -302,9 +302,4 @@ final class TurnProposer implements Proposer {
 
     @Override
     public void forgetWaitersOf(NodeId lost) {}
-
-    private void worked(long nanos) {
-        local.traffic().worked(nanos);
-        local.cost().worked(nanos);
-    }
 }

@@ -14,19 +14,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.DoubleAdder;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ObjDoubleConsumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Measures which of a node's requests cross partitions, and estimates which would after a split. Requests that a
- * coordinator has run are counted exactly. Of the requests that some split would send there, a uniform random sample
- * is kept (Vitter's Algorithm R). All further requests only increment a counter.
+ * coordinator has run are counted exactly. Of the requests that some split would send there, a {@link Sampler}
+ * keeps some. All further requests only increment a counter.
  *
  * <p>The results cover the current period and the one before it, so the last 5 to 10 minutes. A table takes at most
  * about 300 KiB, and nothing while it has no requests. Thread-safe.
@@ -42,48 +39,29 @@ public final class CrossPartitionMeter {
 
     private static final int MAX_CAUSES = 10;
 
-    /** The epoch tells a table from a dropped one of the same name. */
-    private record Table(String name, long epoch) {
-        Table(PartitionId partition) {
-            this(partition.table(), partition.tableEpoch());
-        }
-    }
-
     /** The requests to one table in one period. */
     private static final class Period {
+        /** Tells the table from a dropped one of the same name. */
+        final long epoch;
+
         final LongAdder requests = new LongAdder();
         final LongAdder scripts = new LongAdder();
         final LongAdder turns = new LongAdder();
         final LongAdder turnNanos = new LongAdder();
         final LongAdder lockWaits = new LongAdder();
+        final LongAdder mayCross = new LongAdder();
+        final Sampler<RoutingSample> sampler = new Sampler<>(MAX_SAMPLES);
 
         @GuardedBy("this")
         private final Map<String, Long> crossing = new HashMap<>();
 
-        @GuardedBy("this")
-        private final List<RoutingSample> samples = new ArrayList<>();
-        /** The number of requests that {@link #samples} stands for. */
-        private final AtomicLong sampled = new AtomicLong();
+        Period(long epoch) {
+            this.epoch = epoch;
+        }
 
         synchronized void crossed(String name) {
             boolean hasOwnCount = crossing.size() < MAX_NAMES || crossing.containsKey(name);
             crossing.merge(hasOwnCount ? name : TableLabels.OTHER, 1L, Long::sum);
-        }
-
-        /** Takes the lock only for the few requests that are chosen, because every pipelined write comes here. */
-        void sample(Supplier<RoutingSample> request) {
-            long position = ThreadLocalRandom.current().nextLong(sampled.incrementAndGet());
-            if (position < MAX_SAMPLES) {
-                keep((int) position, request.get());
-            }
-        }
-
-        private synchronized void keep(int position, RoutingSample sample) {
-            if (samples.size() < MAX_SAMPLES) {
-                samples.add(sample);
-            } else {
-                samples.set(position, sample);
-            }
         }
 
         synchronized void addCrossing(Causes causes) {
@@ -91,9 +69,10 @@ public final class CrossPartitionMeter {
         }
 
         /** Visits each sample with the number of requests that it stands for. */
-        synchronized void forEachSample(ObjDoubleConsumer<RoutingSample> visitor) {
-            double weight = (double) sampled.get() / samples.size();
-            samples.forEach(sample -> visitor.accept(sample, weight));
+        void forEachSample(ObjDoubleConsumer<RoutingSample> visitor) {
+            var samples = sampler.samples();
+            double weight = (double) mayCross.sum() / samples.size();
+            samples.forEach(sample -> visitor.accept(sample.value(), weight));
         }
     }
 
@@ -128,8 +107,8 @@ public final class CrossPartitionMeter {
         }
     }
 
-    private volatile Map<Table, Period> current = new ConcurrentHashMap<>();
-    private volatile Map<Table, Period> previous = new ConcurrentHashMap<>();
+    private volatile Map<String, Period> current = new ConcurrentHashMap<>();
+    private volatile Map<String, Period> previous = new ConcurrentHashMap<>();
 
     @GuardedBy("this")
     private @Nullable Long periodBegunNanos;
@@ -148,9 +127,14 @@ public final class CrossPartitionMeter {
         periodOf(table).crossed(name);
     }
 
-    /** Notes that a counted request has crossed partitions, or would after some split. The supplier is seldom called. */
-    public void mayCross(PartitionId table, Supplier<RoutingSample> request) {
-        periodOf(table).sample(request);
+    /**
+     * Notes that a counted request has crossed partitions, or would after some split. Returns the sampler to offer it to,
+     * at the cost 1.
+     */
+    public Sampler<RoutingSample> mayCross(PartitionId table) {
+        Period period = periodOf(table);
+        period.mayCross.increment();
+        return period.sampler;
     }
 
     void turnCommitted(PartitionId table, long nanos) {
@@ -164,9 +148,13 @@ public final class CrossPartitionMeter {
     }
 
     private Period periodOf(PartitionId partition) {
-        var table = new Table(partition);
-        Period period = current.get(table);
-        return period != null ? period : current.computeIfAbsent(table, name -> new Period());
+        Period period = current.get(partition.table());
+        return period != null && period.epoch >= partition.tableEpoch()
+                ? period
+                : current.merge(
+                        partition.table(),
+                        new Period(partition.tableEpoch()),
+                        (old, fresh) -> old.epoch >= fresh.epoch ? old : fresh);
     }
 
     /** Begins the next period when it is due, and forgets dropped tables. Call it about once a second. */
@@ -178,16 +166,16 @@ public final class CrossPartitionMeter {
             previous = current;
             current = new ConcurrentHashMap<>();
         }
-        Predicate<Table> isDropped = table -> !exists.test(new PartitionId(table.name, table.epoch, 0));
-        previous.keySet().removeIf(isDropped);
-        current.keySet().removeIf(isDropped);
+        for (var tables : List.of(previous, current)) {
+            tables.entrySet().removeIf(one -> !exists.test(new PartitionId(one.getKey(), one.getValue().epoch, 0)));
+        }
     }
 
     private synchronized List<Period> periodsOf(PartitionId table) {
         var periods = new ArrayList<Period>(2);
         for (var tables : List.of(previous, current)) {
-            Period period = tables.get(new Table(table));
-            if (period != null) {
+            Period period = tables.get(table.table());
+            if (period != null && period.epoch == table.tableEpoch()) {
                 periods.add(period);
             }
         }

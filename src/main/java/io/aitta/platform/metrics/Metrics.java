@@ -36,7 +36,7 @@ public final class Metrics implements AutoCloseable {
     private final JournalMetrics journal;
     private final ReplicaMetrics replicas;
     private final SlowLog slowLog;
-    private final RequestSampler sampler = new RequestSampler(System.nanoTime());
+    private final RecentRequests recentRequests = new RecentRequests(System.nanoTime());
     private final EventLog events;
     private final LongPauses longPauses;
     private final Tracing tracing;
@@ -74,12 +74,14 @@ public final class Metrics implements AutoCloseable {
         Gauge.builder("aitta.heap.limit.bytes", HeapShare::heapBytes)
                 .description("The maximum size of the heap")
                 .register(registry);
-        Gauge.builder("aitta.hottest.key.requests.per.second", () -> sampler.window(System.nanoTime())
-                        .hottestKeyPerSecond())
+        Gauge.builder(
+                        "aitta.hottest.key.requests.per.second",
+                        () -> recentRequests.window(System.nanoTime()).hottestKeyPerSecond())
                 .description("The rate of this node's requests for their most frequent key, in the last ten seconds")
                 .register(registry);
-        Gauge.builder("aitta.slow.execution.threads", () -> sampler.window(System.nanoTime())
-                        .slowExecutionThreads())
+        Gauge.builder(
+                        "aitta.slow.execution.threads",
+                        () -> recentRequests.window(System.nanoTime()).slowExecutionThreads())
                 .description("Execution time per second of this node's requests that ran for 20 ms or longer")
                 .register(registry);
         requests = new RequestMetrics(registry, settings.tables());
@@ -139,8 +141,8 @@ public final class Metrics implements AutoCloseable {
         return slowLog;
     }
 
-    public RequestSampler sampler() {
-        return sampler;
+    public RecentRequests recentRequests() {
+        return recentRequests;
     }
 
     public Tracing tracing() {

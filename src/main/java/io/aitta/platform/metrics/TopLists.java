@@ -1,6 +1,7 @@
 package io.aitta.platform.metrics;
 
-import io.aitta.platform.metrics.RequestSampler.Sample;
+import io.aitta.platform.metrics.RecentRequests.Sample;
+import io.aitta.platform.metrics.Sampler.Weighted;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
 import io.aitta.proto.v1.TopEntry;
@@ -12,7 +13,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** Builds the lists of {@code aitta top}: each node from its {@link RequestSampler}, and the responding node from those of all nodes. */
+/** Builds the lists of {@code aitta top}: each node from its {@link RecentRequests}, and the responding node from those of all nodes. */
 public final class TopLists {
     /** The most entries of a list that a client may ask for. Each node reports this many, so that a sum over nodes is rarely incomplete. */
     public static final int MAX_ENTRIES = 100;
@@ -35,21 +36,21 @@ public final class TopLists {
         int samples;
         boolean hasCertainSample;
 
-        void add(Sample sample) {
+        void add(Weighted<Sample> sample) {
             requests += sample.weight();
-            bytes += sample.weight() * sample.bytes();
-            executionNanos += sample.weight() * sample.executionNanos();
+            bytes += sample.weight() * sample.value().bytes();
+            executionNanos += sample.weight() * sample.value().executionNanos();
             samples++;
             hasCertainSample |= sample.weight() == 1;
         }
 
-        TopEntry entry(Id id, double seconds) {
+        TopEntry entry(Id id) {
             return TopEntry.newBuilder()
                     .setTable(id.table)
                     .setName(id.name)
-                    .setRequestsPerSecond(requests / seconds)
-                    .setBytesPerSecond(bytes / seconds)
-                    .setExecutionMillisPerSecond(executionNanos / 1e6 / seconds)
+                    .setRequestsPerSecond(requests / RecentRequests.Window.SECONDS)
+                    .setBytesPerSecond(bytes / RecentRequests.Window.SECONDS)
+                    .setExecutionMillisPerSecond(executionNanos / 1e6 / RecentRequests.Window.SECONDS)
                     .build();
         }
     }
@@ -57,19 +58,19 @@ public final class TopLists {
     private TopLists() {}
 
     /** The lists of one node, with up to {@link #MAX_ENTRIES} entries each. Takes a few milliseconds. */
-    public static GetTopResponse of(RequestSampler.Window window, GetTopRequest request) {
+    public static GetTopResponse of(RecentRequests.Window window, GetTopRequest request) {
         var samples = window.samples().stream()
-                .filter(sample ->
-                        request.getTable().isEmpty() || request.getTable().equals(sample.table()))
-                .filter(sample -> request.getKey().isEmpty() || request.getKey().equals(sample.key()))
+                .filter(sample -> request.getTable().isEmpty()
+                        || request.getTable().equals(sample.value().table()))
+                .filter(sample -> request.getKey().isEmpty()
+                        || request.getKey().equals(sample.value().key()))
                 .toList();
-        double seconds = window.nanos() / 1e9;
         var total = new Sum();
         samples.forEach(total::add);
         Function<Function<Sample, Id>, List<TopEntry>> list =
-                idOf -> highest(entries(samples, idOf, seconds), request.getOrder(), MAX_ENTRIES);
+                idOf -> highest(entries(samples, idOf), request.getOrder(), MAX_ENTRIES);
         return GetTopResponse.newBuilder()
-                .setTotal(total.entry(new Id("", ""), seconds))
+                .setTotal(total.entry(new Id("", "")))
                 .addAllKeys(list.apply(sample -> new Id(sample.table(), sample.key())))
                 .addAllCommands(list.apply(sample -> new Id("", sample.operation())))
                 .addAllScripts(list.apply(sample -> new Id("", sample.script())))
@@ -78,14 +79,14 @@ public final class TopLists {
                 .build();
     }
 
-    private static Stream<TopEntry> entries(List<Sample> samples, Function<Sample, Id> idOf, double seconds) {
+    private static Stream<TopEntry> entries(List<Weighted<Sample>> samples, Function<Sample, Id> idOf) {
         var sums = new HashMap<Id, Sum>();
-        samples.forEach(sample ->
-                sums.computeIfAbsent(idOf.apply(sample), id -> new Sum()).add(sample));
+        samples.forEach(sample -> sums.computeIfAbsent(idOf.apply(sample.value()), id -> new Sum())
+                .add(sample));
         return sums.entrySet().stream()
                 .filter(sum -> !sum.getKey().name.isEmpty())
                 .filter(sum -> sum.getValue().samples >= MIN_SAMPLES || sum.getValue().hasCertainSample)
-                .map(sum -> sum.getValue().entry(sum.getKey(), seconds));
+                .map(sum -> sum.getValue().entry(sum.getKey()));
     }
 
     /** Adds up the lists of several nodes, and keeps the {@code limit} highest entries of each list. */

@@ -1,5 +1,6 @@
 package io.aitta.topology.reconciler;
 
+import io.aitta.common.KeyHash;
 import java.util.Optional;
 import java.util.OptionalInt;
 
@@ -15,7 +16,15 @@ import java.util.OptionalInt;
 public record PartitionLoad(
         double primaryCores, double secondaryCores, OptionalInt middleBucket, Optional<HotBucket> hot) {
     /** @param percent the bucket's percentage of the partition's load */
-    public record HotBucket(int bucket, int percent) {}
+    public record HotBucket(int bucket, int percent) {
+        /** What to tell operators after the name of the partition. */
+        String warning() {
+            int firstSlot = bucket * KeyHash.SLOTS_PER_BUCKET;
+            return "gets " + percent + " % of its load in bucket " + bucket + " (slots " + firstSlot + " to "
+                    + (firstSlot + KeyHash.SLOTS_PER_BUCKET - 1)
+                    + "), which no split or move can divide; 'aitta top' shows the hot keys";
+        }
+    }
 
     /** A load that is spread evenly over the partition's buckets. */
     public PartitionLoad(double primaryCores, double secondaryCores) {

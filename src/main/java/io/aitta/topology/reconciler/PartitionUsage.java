@@ -2,6 +2,8 @@ package io.aitta.topology.reconciler;
 
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.topology.SplitPoints;
+import io.aitta.topology.reconciler.PartitionLoad.HotBucket;
 import java.util.Optional;
 import java.util.OptionalInt;
 
@@ -23,29 +25,23 @@ public record PartitionUsage(
         long bytes,
         long largestBucketBytes,
         double busy,
-        Optional<HotSlot> hot,
         OptionalInt middleBucket,
         Optional<PartitionLoad> load) {
+    /** Below this {@link #busy}, a hot bucket is no limit for writes. It is the lowest value of aitta.split.max-busy. */
+    static final double MIN_HOT_BUSY = 0.1;
+
     /** A partition whose load is unknown. */
-    public PartitionUsage(
-            PartitionId partition,
-            SlotRange slots,
-            long bytes,
-            long largestBucketBytes,
-            double busy,
-            Optional<HotSlot> hot) {
-        this(partition, slots, bytes, largestBucketBytes, busy, hot, OptionalInt.empty(), Optional.empty());
+    public PartitionUsage(PartitionId partition, SlotRange slots, long bytes, long largestBucketBytes, double busy) {
+        this(partition, slots, bytes, largestBucketBytes, busy, OptionalInt.empty(), Optional.empty());
     }
 
     public PartitionUsage withLoad(PartitionLoad measured) {
         return new PartitionUsage(
-                partition, slots, bytes, largestBucketBytes, busy, hot, middleBucket, Optional.of(measured));
+                partition, slots, bytes, largestBucketBytes, busy, middleBucket, Optional.of(measured));
     }
 
-    /**
-     * A slot that gets most of the writes of a busy partition.
-     *
-     * @param percent the slot's percentage of the partition's writes
-     */
-    public record HotSlot(int slot, int percent) {}
+    /** The hot bucket of a partition that is busy with writes. Of only two buckets, one always has half of the load. */
+    Optional<HotBucket> hot() {
+        return load.flatMap(PartitionLoad::hot).filter(hot -> busy >= MIN_HOT_BUSY && SplitPoints.buckets(slots) > 2);
+    }
 }

@@ -87,9 +87,15 @@ public final class SplitAdvice {
                             + " coordinator runs all requests that cross partitions.");
         } else if (hot.isPresent()) {
             estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE)
-                    .addExplanation("The split would spread the data, but add little throughput, because slot "
-                            + hot.get().slot() + " gets " + hot.get().percent()
-                            + " % of its partition's writes. 'aitta top' shows the hot key.");
+                    .addExplanation("The split would spread the data, but add little throughput, because a partition "
+                            + hot.get().warning() + ".");
+        } else if (partitions.stream()
+                .anyMatch(usage -> usage.busy() >= PartitionUsage.MIN_HOT_BUSY
+                        && usage.load().isEmpty())) {
+            estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_UNKNOWN)
+                    .addExplanation(
+                            "A busy partition has a new primary, so it is not known yet whether a few keys cause"
+                                    + " its load. Repeat the dry run in a few minutes.");
         } else {
             estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS)
                     .addExplanation("The split would spread the data and the load over the nodes.");

@@ -10,6 +10,7 @@ import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.PlannedSplit;
+import io.aitta.topology.reconciler.PartitionLoad.HotBucket;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -115,7 +116,7 @@ public final class SplitPolicy {
             Optional<Oversized> oversized) {
         // A split for load is in vain if one bucket has most of the load, or if the coordinator would get much of it.
         Optional<PartitionLoad> divisible = measured.load()
-                .filter(load -> load.hot().isEmpty() && measured.hot().isEmpty())
+                .filter(load -> load.hot().isEmpty())
                 .filter(load -> usage.crossingIfSplit(measured) <= SplitAdvice.MAX_HARMLESS_SHARE);
         if (divisible.isPresent() && hasIdleCore && measured.busy() >= settings.maxBusy()) {
             return Optional.of(Strain.THREAD);
@@ -250,10 +251,7 @@ public final class SplitPolicy {
                                         .mapToDouble(NodeUsage::cores)
                                         .reduce(1, Math::min)
                                 / 2)
-                .map(hot -> "gets " + hot.percent() + " % of its load in bucket " + hot.bucket() + " (slots "
-                        + hot.bucket() * KeyHash.SLOTS_PER_BUCKET + " to "
-                        + ((hot.bucket() + 1) * KeyHash.SLOTS_PER_BUCKET - 1)
-                        + "), which no split or move can divide; 'aitta top' shows the hot keys"));
+                .map(HotBucket::warning));
     }
 
     /**
@@ -272,9 +270,7 @@ public final class SplitPolicy {
                             + " scripts: give their keys a common {tag}");
         }
         if (usage.hot().isPresent()) {
-            return usage.hot()
-                    .map(hot -> "gets " + hot.percent() + " % of its writes in slot " + hot.slot()
-                            + ", which no split can divide; 'aitta top' shows the hot key");
+            return usage.hot().map(HotBucket::warning);
         }
         if (!table.isSharded()) {
             // Size alone is no reason to split the table, and so slow down its requests for several keys: one partition

@@ -14,8 +14,8 @@
  * <h2>Where things are decided</h2>
  *
  * <ul>
- *   <li>When a partition splits, and whether it may: {@code SplitPolicy}, from what {@code UsageMeter},
- *       {@code WriteTraffic} and {@code ReplicaCost} measure; {@code SplitRules}.
+ *   <li>When a partition splits, and whether it may: {@code SplitPolicy}, from what {@code UsageMeter} and
+ *       {@code ReplicaCost} measure; {@code SplitRules}.
  *   <li>What the balancer remembers, and how long a partition rests: {@code CostHistory}.
  *   <li>When the replicas of a lost node are replaced: {@code NodeUptimes}.
  *   <li>When a move without progress ends: {@code StalledMoves}.

@@ -181,16 +181,16 @@ class CheckServiceTest {
     }
 
     @Test
-    void aHotSlotIsReportedWithTheAdviceToRunTop() {
+    void aHotBucketIsReportedWithTheAdviceToRunTop() {
         var partition = view.current().partitionsOf("users").get(0);
         var usage =
                 PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
-        usage.getHotBuilder().setSlot(7).setPercent(80);
+        usage.getLoadBuilder().setHotBucket(7).setHotPercent(80);
         nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
                 .setIdleCore(true)
                 .putPrimaries(partition.id().encoded(), usage.build()));
         assertThat(onlyFinding().getMessage())
-                .startsWith("users/0 gets 80 % of its writes in slot 7")
+                .startsWith("users/0 gets 80 % of its load in bucket 7")
                 .contains("aitta top");
     }
 

@@ -24,7 +24,7 @@ class CrossPartitionMeterTest {
         IntStream.range(0, count).forEach(i -> {
             meter.request(TABLE, false);
             if (slots != null) {
-                meter.mayCross(TABLE, () -> new RoutingSample(operation, slots, null, ""));
+                meter.mayCross(TABLE).add(new RoutingSample(operation, slots, null, ""), 1, Sampler.draw());
             }
         });
     }
@@ -34,7 +34,7 @@ class CrossPartitionMeterTest {
         var run = WriteRun.of(
                         Stream.of(0, 1, 5_000, 9_000, 100).map(SlotRange::of).iterator())
                 .orElseThrow();
-        meter.mayCross(TABLE, () -> new RoutingSample("set", SlotRange.of(0), run, ""));
+        meter.mayCross(TABLE).add(new RoutingSample("set", SlotRange.of(0), run, ""), 1, Sampler.draw());
 
         assertThat(meter.estimated(TABLE, List.of(0, 8_192), true).getCrossing())
                 .isZero();
@@ -50,6 +50,8 @@ class CrossPartitionMeterTest {
 
         assertThat(meter.measured(TABLE.coordinator()).getRequests()).isEqualTo(3);
         assertThat(meter.measured(new PartitionId("t", 2, 0)).getRequests()).isZero();
+        meter.request(new PartitionId("t", 2, 0), false);
+        assertThat(meter.measured(new PartitionId("t", 2, 0)).getRequests()).isOne();
     }
 
     @Test

@@ -199,12 +199,7 @@ final class GrowingCluster {
             usages.put(
                     id,
                     measured.apply(new PartitionUsage(
-                            id,
-                            partition.slots(),
-                            bytes,
-                            bytes / SplitPoints.buckets(partition.slots()),
-                            0,
-                            Optional.empty())));
+                            id, partition.slots(), bytes, bytes / SplitPoints.buckets(partition.slots()), 0)));
         }
         reports.keySet().removeAll(topology.moves().byPartition().keySet());
         var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling)

@@ -245,8 +245,7 @@ final class SkewedTables {
                     .filter(nodes::containsKey)
                     .isPresent()) {
                 long bucket = size / SplitPoints.buckets(partition.slots());
-                var usage = new PartitionUsage(
-                        id, partition.slots(), size, bucket, Math.min(1, load / 4), Optional.empty());
+                var usage = new PartitionUsage(id, partition.slots(), size, bucket, Math.min(1, load / 4));
                 boolean isKnown = previous.partition(id)
                         .filter(old -> old.slots().equals(partition.slots())
                                 && old.primary().equals(partition.primary()))

@@ -8,6 +8,7 @@ import io.aitta.proto.v1.CrossPartitionTraffic;
 import io.aitta.proto.v1.SplitVerdict;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,12 +30,26 @@ class SplitAdviceTest {
     }
 
     @Test
-    void aSplitHelpsLittleAgainstAHotSlot() {
-        var hot = Optional.of(new PartitionUsage.HotSlot(7, 80));
-        var usage = new PartitionUsage(new PartitionId("t", 1, 0), SlotRange.ALL, 0, 0, 0.9, hot);
-        assertThat(SplitAdvice.of("t", traffic(1_000, 0), List.of(usage), List.of())
-                        .getVerdict())
-                .isEqualTo(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE);
+    void aSplitHelpsLittleAgainstAHotBucketThatLimitsTheWrites() {
+        var hot = new PartitionLoad(1, 0, OptionalInt.empty(), Optional.of(new PartitionLoad.HotBucket(1, 80)));
+        assertThat(verdict(usage(SlotRange.ALL, 0.9).withLoad(hot))).isEqualTo(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE);
+        assertThat(verdict(usage(SlotRange.ALL, 0.01).withLoad(hot))).isEqualTo(SplitVerdict.SPLIT_VERDICT_HELPS);
+        assertThat(verdict(usage(SlotRange.ofBuckets(0, 1), 0.9).withLoad(hot)))
+                .isEqualTo(SplitVerdict.SPLIT_VERDICT_HELPS);
+    }
+
+    @Test
+    void aBusyPartitionGetsNoVerdictUntilItsLoadIsKnown() {
+        assertThat(verdict(usage(SlotRange.ALL, 0.9))).isEqualTo(SplitVerdict.SPLIT_VERDICT_UNKNOWN);
+        assertThat(verdict(usage(SlotRange.ALL, 0.01))).isEqualTo(SplitVerdict.SPLIT_VERDICT_HELPS);
+    }
+
+    private static PartitionUsage usage(SlotRange slots, double busy) {
+        return new PartitionUsage(new PartitionId("t", 1, 0), slots, 0, 0, busy);
+    }
+
+    private static SplitVerdict verdict(PartitionUsage usage) {
+        return SplitAdvice.of("t", traffic(1_000, 0), List.of(usage), List.of()).getVerdict();
     }
 
     @Test

@@ -97,12 +97,12 @@ class SplitPolicyTest {
     @Test
     void aTableThatSplitsOnCommandIsReportedForItsLoadButNotForItsSize() {
         var table = cluster.topology.table("default").orElseThrow();
-        var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 40 * GIB, 0, Optional.empty());
+        var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 40 * GIB, 0);
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, large, 0)).isEmpty();
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), large, 0)
                         .orElseThrow())
                 .contains("no split can divide 40960 MiB");
-        var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0.95, Optional.empty());
+        var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0.95);
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy, 0).orElseThrow())
                 .contains("95 % busy", "split default --partitions 2 --dry-run");
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), busy, 0))
@@ -145,7 +145,7 @@ class SplitPolicyTest {
     }
 
     @Test
-    void loadSplitsOnlyIfItLastsACoreIsIdleAndNoSlotIsHot() {
+    void loadSplitsOnlyIfItLastsACoreIsIdleAndNoBucketIsHot() {
         cluster.create("t", 0);
         measure(MIB, 0, 0.9, null);
         assertThat(settled()).as("all cores are busy").isOne();
@@ -154,7 +154,7 @@ class SplitPolicyTest {
         cluster.step();
         measure(MIB, 0, 0.2, null);
         assertThat(settled()).as("a short burst").isOne();
-        measure(MIB, 0, 0.9, new PartitionUsage.HotSlot(7, 80));
+        measure(MIB, 0, 0.9, new HotBucket(7, 80));
         assertThat(settled()).as("a hot key").isOne();
         measure(MIB, 0, 0.9, null);
         assertThat(settled()).isEqualTo(2);
@@ -168,7 +168,7 @@ class SplitPolicyTest {
         var table = cluster.topology.table("t").orElseThrow();
         cluster.straddling.put(table.partition(0), 0.3);
         assertThat(settled()).isOne();
-        var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, MIB, 0, 0.9, Optional.empty());
+        var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, MIB, 0, 0.9);
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy, 0.3).orElseThrow())
                 .contains("30 % of its requests would then cross partitions");
 
@@ -236,7 +236,7 @@ class SplitPolicyTest {
     @Test
     void aHotBucketIsNamedOnlyIfItsLoadMatters() {
         var id = cluster.topology.table("default").orElseThrow().partition(0);
-        var idle = new PartitionUsage(id, SlotRange.ALL, MIB, 0, 0, Optional.empty());
+        var idle = new PartitionUsage(id, SlotRange.ALL, MIB, 0, 0);
         var hot = new HotBucket(3, 90);
         assertThat(SplitPolicy.hotBucket(idle.withLoad(load(0.3, 0, hot).orElseThrow()), ClusterUsage.UNKNOWN))
                 .isEmpty();
@@ -282,7 +282,7 @@ class SplitPolicyTest {
 
     private Optional<String> mergeAdvice(long bytesEach, double secondaryCoresEach) {
         var usages = partitions().stream()
-                .map(one -> new PartitionUsage(one.id(), one.slots(), bytesEach, 0, 0, Optional.empty())
+                .map(one -> new PartitionUsage(one.id(), one.slots(), bytesEach, 0, 0)
                         .withLoad(new PartitionLoad(2 * secondaryCoresEach, secondaryCoresEach)))
                 .collect(Collectors.toMap(PartitionUsage::partition, one -> one));
         return SplitPolicy.mergeAdvice(
@@ -352,16 +352,15 @@ class SplitPolicyTest {
     }
 
     /** Lets the primaries report this, as measured before any split. */
-    private void measure(long bytes, long inOneBucket, double busy, PartitionUsage.HotSlot hot) {
-        cluster.measured = usage -> new PartitionUsage(
-                        usage.partition(), SlotRange.ALL, bytes, inOneBucket, busy, Optional.ofNullable(hot))
-                .withLoad(new PartitionLoad(busy, 0));
+    private void measure(long bytes, long inOneBucket, double busy, HotBucket hot) {
+        cluster.measured = usage -> new PartitionUsage(usage.partition(), SlotRange.ALL, bytes, inOneBucket, busy)
+                .withLoad(new PartitionLoad(busy, 0, OptionalInt.empty(), Optional.ofNullable(hot)));
     }
 
     /** Like {@link #measure}, for a partition whose thread is not busy. Its bytes are halved at bucket 20. */
     private void measure(long bytes, Optional<PartitionLoad> load) {
-        cluster.measured = usage -> new PartitionUsage(
-                usage.partition(), SlotRange.ALL, bytes, 0, 0, Optional.empty(), OptionalInt.of(20), load);
+        cluster.measured =
+                usage -> new PartitionUsage(usage.partition(), SlotRange.ALL, bytes, 0, 0, OptionalInt.of(20), load);
     }
 
     /** Gives each node one core, of which the primary of t uses {@code ofPrimary}, and each other node {@code ofOthers}. */

@@ -6,6 +6,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
+import io.aitta.platform.metrics.Sampler;
 import io.aitta.platform.metrics.SlidingWindow;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -18,15 +19,20 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates the CPU time that one replica causes, averaged over a window of minutes, and how it is spread over the buckets.
+ * It also tells how busy the replica's actor is.
  *
  * <p>Much of that time is spent on threads that all replicas share, such as those of the binlog and the transport, where
  * it cannot be measured by replica. So the estimate adds a nominal cost for each entry, write and read to the time that is
- * measured, and {@code UsageMeter} scales the estimates to the CPU time of the process. Thread-safe.
+ * measured, and {@code UsageMeter} scales the estimates to the CPU time of the process.
+ *
+ * <p>Keys are sampled here, and not at the ports, because only the replica sees the requests that come through all
+ * nodes. A batch is sampled as a whole, and one random key stands for it. Thread-safe.
  */
 public final class ReplicaCost {
     // Measured with small values on three nodes: an entry takes about 0.7 ms on its three replicas together.
@@ -35,8 +41,16 @@ public final class ReplicaCost {
     private static final long WRITE_NANOS = 30_000;
     private static final long READ_NANOS = 15_000;
 
-    /** The key of one request in this many is decoded and hashed. */
-    private static final int SAMPLE_EVERY = 64;
+    /** For each step of the window. The share of a partition's half is then known to within about 2 %. */
+    private static final int SAMPLES_PER_STEP = 128;
+
+    /** One in this many small entries is timed when it is applied. */
+    private static final int TIME_EVERY = 16;
+
+    private static final int SMALL_ENTRY_BYTES = 16 << 10;
+
+    /** If a small entry takes longer, as in a GC pause, the excess says nothing about the entries that were not timed. */
+    private static final long MAX_TYPICAL_NANOS = 5_000_000;
 
     /** With fewer samples, chance could make a bucket look hot. */
     private static final int MIN_SAMPLES = 32;
@@ -47,6 +61,13 @@ public final class ReplicaCost {
     private final CommandTable commands;
     private final LongAdder sharedNanos = new LongAdder();
     private final LongAdder ownNanos = new LongAdder();
+    private final LongAdder busyNanos = new LongAdder();
+
+    /** The buckets of the requests since the last step. Written under the lock. */
+    private volatile Sampler<Integer> sampler = new Sampler<>(SAMPLES_PER_STEP);
+
+    @GuardedBy("this")
+    private final SlidingWindow<Long> busyWindow = new SlidingWindow<>();
 
     /** Null before the first sample. */
     @GuardedBy("this")
@@ -67,53 +88,86 @@ public final class ReplicaCost {
         this.commands = commands;
     }
 
-    public void applied(long nanos) {
-        sharedNanos.add(ENTRY_NANOS + nanos);
+    /** For how many entries the time to apply an entry of this size stands; 0 if the entry need not be timed. */
+    public static int timingWeight(int entryBytes) {
+        if (entryBytes > SMALL_ENTRY_BYTES) {
+            return 1;
+        }
+        return ThreadLocalRandom.current().nextInt(TIME_EVERY) == 0 ? TIME_EVERY : 0;
     }
 
-    /** Counts a batch of writes that this primary has evaluated. */
-    public void evaluated(List<byte[]> operations, long nanos) {
-        long total = PRIMARY_ENTRY_NANOS + WRITE_NANOS * operations.size() + nanos;
+    /** @param weight the entry's {@link #timingWeight}; positive */
+    public void applied(long nanos, int weight) {
+        long total = nanos + (weight - 1) * Math.min(nanos, MAX_TYPICAL_NANOS);
+        sharedNanos.add(weight * ENTRY_NANOS + total);
+        busyNanos.add(total);
+    }
+
+    /**
+     * Counts a batch of writes that this primary has evaluated.
+     *
+     * @param operations seldom called; not empty if {@code count} is positive
+     */
+    public void evaluated(int count, long nanos, Supplier<List<byte[]>> operations) {
+        long total = PRIMARY_ENTRY_NANOS + WRITE_NANOS * count + nanos;
         ownNanos.add(total);
-        for (int i = firstSampled(); i < operations.size(); i += SAMPLE_EVERY) {
-            Operations.firstKeyOf(operations.get(i), commands)
-                    .ifPresent(key -> sampled(key, (double) (total + ENTRY_NANOS) / operations.size()));
+        busyNanos.add(nanos);
+        double draw = Sampler.draw();
+        if (count > 0 && sampler.wants((double) total + ENTRY_NANOS, draw)) {
+            var all = operations.get();
+            var operation = all.get(ThreadLocalRandom.current().nextInt(all.size()));
+            Operations.firstKeyOf(operation, commands).ifPresent(key -> add(key, total + ENTRY_NANOS, draw));
         }
     }
 
-    /** Counts reads that this replica has served. */
-    public void read(List<GetOperation> gets) {
-        ownNanos.add(READ_NANOS * gets.size());
-        for (int i = firstSampled(); i < gets.size(); i += SAMPLE_EVERY) {
-            keyOf(gets.get(i)).ifPresent(key -> sampled(key, READ_NANOS));
+    /** Counts the first {@code count} of these reads, which this replica has served. */
+    public void read(List<GetOperation> gets, int count) {
+        long total = READ_NANOS * count;
+        ownNanos.add(total);
+        double draw = Sampler.draw();
+        if (sampler.wants((double) total, draw)) {
+            keysOf(gets.get(ThreadLocalRandom.current().nextInt(count))).stream()
+                    .findFirst()
+                    .ifPresent(key -> add(key, total, draw));
         }
     }
 
-    /** Adds the measured time of read commands, of a scan's page, or of a coordinator's turn. */
+    /** Adds the measured time of read commands, of a search or of a scan's page. */
     public void worked(long nanos) {
         ownNanos.add(nanos);
     }
 
-    private static int firstSampled() {
-        return ThreadLocalRandom.current().nextInt(SAMPLE_EVERY);
+    /** Adds the measured time of a coordinator's turn. */
+    public void coordinated(long nanos) {
+        ownNanos.add(nanos);
+        busyNanos.add(nanos);
     }
 
-    private Optional<ByteString> keyOf(GetOperation get) {
-        if (get.hasAttempt()) {
-            return Operations.firstKeyOf(get.getAttempt().getOperation().toByteArray(), commands);
+    /** Empty if the read has no key, or a command that this release does not know. */
+    private List<ByteString> keysOf(GetOperation get) {
+        if (!get.hasAttempt() && !get.getKey().isEmpty()) {
+            return List.of(get.getKey());
         }
-        return get.hasRedis() && get.getKey().isEmpty()
-                ? Operations.firstKeyOf(
-                        Operation.newBuilder().setRedis(get.getRedis()).build().toByteArray(), commands)
-                : Optional.of(get.getKey()).filter(key -> !key.isEmpty());
+        var operation = get.hasAttempt()
+                ? get.getAttempt().getOperation()
+                : Operation.newBuilder().setRedis(get.getRedis()).build();
+        return operation.hasRedis() && !commands.isComplete(operation.getRedis())
+                ? List.of()
+                : Operations.keysOf(operation, commands);
     }
 
-    private synchronized void sampled(ByteString key, double nanos) {
-        if (byBucket.length == 0) {
-            byBucket = new double[KeyHash.BUCKETS];
-        }
-        byBucket[KeyHash.slotOf(key.toByteArray()) / KeyHash.SLOTS_PER_BUCKET] += nanos;
-        samples++;
+    private void add(ByteString key, long nanos, double draw) {
+        sampler.add(KeyHash.slotOf(key.toByteArray()) / KeyHash.SLOTS_PER_BUCKET, (double) nanos, draw);
+    }
+
+    /** Advances the window of {@link #busy}. Call it about once a second. */
+    public synchronized void tick(long nowNanos) {
+        busyWindow.sample(nowNanos, busyNanos.sum());
+    }
+
+    /** The fraction of the last ten seconds, from 0 to 1, that went into evaluating and applying writes. */
+    public synchronized double busy() {
+        return Math.min(1, busyWindow.perSecond(Long::longValue) / 1e9);
     }
 
     /**
@@ -123,6 +177,15 @@ public final class ReplicaCost {
      * @param kept the weight that the earlier samples of keys keep, below 1
      */
     public synchronized void sample(long nowNanos, long windowNanos, @Nullable SlotRange leads, double kept) {
+        var sampled = sampler.samples();
+        sampler = sampler.next();
+        if (byBucket.length == 0 && !sampled.isEmpty()) {
+            byBucket = new double[KeyHash.BUCKETS];
+        }
+        for (var one : sampled) {
+            byBucket[one.value()] += one.weight() * one.cost();
+        }
+        samples += sampled.size();
         if (window == null || !Objects.equals(led, leads)) {
             window = new SlidingWindow<>(windowNanos);
             led = leads;

@@ -12,17 +12,20 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Known loads, in simulated time. The sample is random, so each tolerance is at least six standard deviations. */
-class RequestSamplerTest {
+class RecentRequestsTest {
     private static final long SECOND = 1_000_000_000;
 
-    private final RequestSampler sampler = new RequestSampler(0);
+    private final RecentRequests recent = new RecentRequests(0);
     private long nowNanos;
+    private int described;
 
     private void request(String table, String key, long bytes, long executionNanos) {
-        double weight = sampler.draw(bytes, executionNanos, nowNanos);
-        if (weight > 0) {
-            sampler.add(new RequestSampler.Sample(
-                    nowNanos, weight, table, key, "get", "", "host", "user", bytes, executionNanos));
+        var sample = new RecentRequests.Sample(nowNanos, table, key, "get", "", "host", "user", bytes, executionNanos);
+        double cost = RecentRequests.costOf(bytes, executionNanos);
+        double draw = Sampler.draw();
+        if (recent.samplerAt(nowNanos).wants(cost, draw)) {
+            described++;
+            recent.samplerAt(nowNanos).add(sample, cost, draw);
         }
     }
 
@@ -36,7 +39,7 @@ class RequestSamplerTest {
 
     private GetTopResponse top(TopOrder order) {
         return TopLists.of(
-                sampler.window(nowNanos),
+                recent.window(nowNanos),
                 GetTopRequest.newBuilder().setOrder(order).build());
     }
 
@@ -46,7 +49,10 @@ class RequestSamplerTest {
 
         var top = top(TopOrder.TOP_ORDER_REQUESTS);
 
-        assertThat(sampler.window(nowNanos).samples()).hasSizeBetween(8_000, 12_000);
+        assertThat(recent.window(nowNanos).samples()).hasSizeBetween(8_000, 12_000);
+        assertThat(described)
+                .as("5,600 in the first second, and then 1,200 a second")
+                .isLessThan(21_000);
         assertThat(top.getTotal().getRequestsPerSecond()).isCloseTo(100_000, withinPercentage(8));
         assertThat(top.getTotal().getBytesPerSecond()).isCloseTo(10_000_000, withinPercentage(8));
         assertThat(top.getKeysList()).extracting(TopEntry::getName).containsExactly("hot");
@@ -58,7 +64,7 @@ class RequestSamplerTest {
         load(100, 10);
 
         var top = TopLists.of(
-                sampler.window(nowNanos),
+                recent.window(nowNanos),
                 GetTopRequest.newBuilder().setKey("hot").build());
 
         assertThat(top.getKeysList()).extracting(TopEntry::getName).containsExactly("hot");
@@ -67,13 +73,13 @@ class RequestSamplerTest {
 
     @Test
     void theGaugesOfTheAlertsMeasureTheHottestKeyAndOnlySlowExecutions() {
-        assertThat(sampler.window(nowNanos).hottestKeyPerSecond()).isZero();
+        assertThat(recent.window(nowNanos).hottestKeyPerSecond()).isZero();
         load(100, 10);
         request("t", "slow", 100, 2 * SECOND);
         request("t", "quick", 100, SECOND / 100);
 
-        assertThat(sampler.window(nowNanos).hottestKeyPerSecond()).isEqualTo(10);
-        assertThat(sampler.window(nowNanos).slowExecutionThreads()).isEqualTo(0.2);
+        assertThat(recent.window(nowNanos).hottestKeyPerSecond()).isEqualTo(10);
+        assertThat(recent.window(nowNanos).slowExecutionThreads()).isEqualTo(0.2);
     }
 
     @Test
@@ -121,7 +127,7 @@ class RequestSamplerTest {
         request("b", "k", 0, 0);
         request("b", "other", 0, 0);
         var onlyB = TopLists.of(
-                sampler.window(nowNanos),
+                recent.window(nowNanos),
                 GetTopRequest.newBuilder().setTable("b").build());
 
         var sum = TopLists.sum(

@@ -70,14 +70,14 @@ record CheckService(
 
     // ---- the state of the cluster -------------------------------------------------------------------------------
 
-    private CompletionStage<CheckRules.ClusterState> observe(long deadlineNanos) {
+    private CompletionStage<ClusterState> observe(long deadlineNanos) {
         Topology topology = view.current();
         List<PartitionInfo> partitions = topology.partitions();
         var nodes = topology.nodes().stream().map(NodeInfo::id).toList();
         return live.ofGroups(nodes, partitions, deadlineNanos)
                 .thenCombine(
                         planned.get(),
-                        (reports, waiting) -> new CheckRules.ClusterState(
+                        (reports, waiting) -> new ClusterState(
                                 topology,
                                 messages.current().getNodesList(),
                                 live.health().oldest(),
@@ -128,7 +128,7 @@ record CheckService(
                 .toList();
     }
 
-    private static CheckClusterResponse response(CheckRules.ClusterState cluster, List<CheckFinding> findings) {
+    private static CheckClusterResponse response(ClusterState cluster, List<CheckFinding> findings) {
         var sorted = findings.stream()
                 .sorted(Comparator.comparing(CheckFinding::getSeverityValue)
                         .reversed()
@@ -154,7 +154,7 @@ record CheckService(
         return message.build();
     }
 
-    private static NodeVitals.Builder vitals(Node node, CheckRules.ClusterState cluster) {
+    private static NodeVitals.Builder vitals(Node node, ClusterState cluster) {
         return cluster.reports()
                 .node(new NodeId(node.getId()))
                 .map(report -> report.getVitals().toBuilder())

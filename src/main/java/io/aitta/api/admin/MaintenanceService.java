@@ -47,7 +47,7 @@ record MaintenanceService(AdminCommandSender commands, TopologyView view, LiveSt
     /** The primary of an idle group does not notice that a replica has failed, so the replica's own report counts too. */
     private static boolean isCaughtUp(LiveStateCollector.Reports reports, PartitionId partition, NodeId node) {
         return reports.group(partition)
-                        .filter(group -> group.isCaughtUp(node, CheckRules.MAX_LAG))
+                        .filter(group -> group.isCaughtUp(node, PartitionChecks.MAX_LAG))
                         .isPresent()
                 && reports.replica(partition, node)
                         .map(ReplicaReport::getState)

@@ -22,7 +22,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** The rules of {@code aitta check} for the zones of voters, primaries and learners. There is one finding for each table. */
-record RegionChecks(CheckRules.ClusterState cluster) {
+record RegionChecks(ClusterState cluster) {
     /**
      * The findings that the cluster is about to resolve by itself, and the zones that lack their learners, so that the
      * cluster would not survive the loss of its region. {@code aitta wait-healthy} waits until there are none.

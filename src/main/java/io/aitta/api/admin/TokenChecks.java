@@ -1,6 +1,5 @@
 package io.aitta.api.admin;
 
-import io.aitta.api.admin.CheckRules.ClusterState;
 import io.aitta.platform.security.TokenExpiries;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;

@@ -24,14 +24,14 @@ final class UnshippedChanges {
 
     private UnshippedChanges() {}
 
-    static Optional<CheckFinding.Builder> finding(CheckRules.ClusterState cluster) {
+    static Optional<CheckFinding.Builder> finding(ClusterState cluster) {
         return cluster.topology()
                 .lastBackup()
                 .filter(RecordBackupRequest::getContinuous)
                 .flatMap(backup -> finding(cluster, backup));
     }
 
-    private static Optional<CheckFinding.Builder> finding(CheckRules.ClusterState cluster, RecordBackupRequest backup) {
+    private static Optional<CheckFinding.Builder> finding(ClusterState cluster, RecordBackupRequest backup) {
         var reports = cluster.reports().nodes();
         var progress = reports.values().stream()
                 .map(NodeReport::getBackup)
@@ -40,7 +40,7 @@ final class UnshippedChanges {
         long shippedMillis = Math.max(backup.getStartedMillis(), progress.getShippedMillis());
         boolean isRunning = cluster.nowMillis() - progress.getReportedMillis() <= MAX_SILENCE.toMillis();
         // The node with the newest report may be down, and the time in the topology is coarse.
-        var normalLag = isRunning ? NORMAL_LAG : CheckRules.MAX_CONTINUOUS_BACKUP_AGE;
+        var normalLag = isRunning ? NORMAL_LAG : BackupChecks.MAX_CONTINUOUS_BACKUP_AGE;
         if (cluster.nowMillis() - shippedMillis <= normalLag.toMillis()) {
             return Optional.empty();
         }

@@ -255,7 +255,7 @@ class CheckServiceTest {
     @Test
     void aPartitionThatIsLateInRemovingExpiredKeysIsReported() {
         nodes.report(new NodeId("n002"), report -> report.putExpiryLagMillis("users@1/1", 95_000)
-                .putExpiryLagMillis("users@1/2", CheckRules.MAX_EXPIRY_LAG_MILLIS));
+                .putExpiryLagMillis("users@1/2", PartitionChecks.MAX_EXPIRY_LAG_MILLIS));
         var finding = onlyFinding();
         assertThat(finding.getKind()).isEqualTo(CheckKind.CHECK_KIND_EXPIRY);
         assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);

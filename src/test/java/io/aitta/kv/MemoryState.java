@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.SizeLimits;
@@ -118,6 +119,11 @@ public final class MemoryState implements RowReader {
         assertThat(result.entry().length).isLessThanOrEqualTo(SizeLimits.ENTRY);
         uncommitted.add(result.entry());
         return result.outcomes().stream().map(MemoryState::parse).toList();
+    }
+
+    /** The changes of the newest entry, which must be uncommitted. */
+    List<Change> newestChanges() {
+        return EffectsCodec.forWatchers(EffectsCodec.decode(Iterables.getLast(uncommitted)));
     }
 
     /** Applies the oldest uncommitted entries, until at most {@code left} remain. */

@@ -103,6 +103,8 @@ class SemanticsPropertyTest {
         var steady = new MemoryState();
         var restarted = new MemoryState();
         var overlapping = new MemoryState();
+        var overlappingModel = new ReferenceModel();
+        boolean isSameIndex = true;
         steady.announcesExpired = true;
         restarted.announcesExpired = true;
         for (Sent batch : batches(steps)) {
@@ -137,10 +139,25 @@ class SemanticsPropertyTest {
             assertThat(restarted.sessionRows()).isEqualTo(steady.sessionRows());
             assertThat(restarted.changes).isEqualTo(steady.changes);
 
-            assertThat(overlapping.evaluate(batch.timestampMillis, batch.operations))
-                    .isEqualTo(outcomes);
+            // A packed hash has smaller changes, so fewer are superseded. That can leave another stale entry in the
+            // expiry index, which a removal counts against its limit. So this state has a model of its own.
+            var overlapped = overlapping.evaluate(batch.timestampMillis, batch.operations);
+            overlappingModel.logged = overlapping.newestChanges();
+            assertThat(withoutMessages(overlapped))
+                    .isEqualTo(overlappingModel.apply(batch.timestampMillis, batch.operations));
+            isSameIndex &= supersededIn(overlappingModel.logged).equals(supersededIn(model.logged));
+            if (isSameIndex) {
+                assertThat(overlapped).isEqualTo(outcomes);
+            }
             overlapping.commit(3);
         }
+    }
+
+    private static List<ByteString> supersededIn(List<Change> changes) {
+        return changes.stream()
+                .filter(Change::getIsSuperseded)
+                .map(Change::getKey)
+                .toList();
     }
 
     private static List<Sent> batches(List<Step> steps) {

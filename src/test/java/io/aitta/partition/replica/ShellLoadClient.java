@@ -248,7 +248,8 @@ final class ShellLoadClient {
                 .thenAccept(outcome -> {
                     if (outcome.hasRedis()) {
                         acknowledged(write, generation, outcome.getRedis().getElementsList());
-                    } else if (outcome.getRejected().getReason() == ErrorReason.SESSION_EXPIRED) {
+                    } else if (outcome.getRejected().getReason() == ErrorReason.SESSION_EXPIRED
+                            || outcome.getRejected().getReason() == ErrorReason.SESSION_AHEAD) {
                         session = null;
                         sessionsFromMillis = outcome.getRejected().getSessionsFromMillis();
                     } else if (outcome.getRejected().getReason() == ErrorReason.TABLE_PAUSED && isSpanning) {

@@ -45,8 +45,7 @@ public record BackupService(
         checkCursor(request);
         checkKey(request);
         return PageSource.of(
-                () -> new PartitionReader(
-                        partitions, collections, id, request, call.clientVersion(), call.remainingNanos()),
+                () -> new PartitionReader(partitions, collections, id, request, call.remainingNanos()),
                 PartitionReader::next,
                 PartitionReader::close,
                 call.memory());

@@ -27,9 +27,7 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ReadPartitionRequest;
-import io.aitta.proto.v1.ValueType;
 import io.aitta.raft.Term;
-import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
@@ -52,11 +50,6 @@ final class PartitionReader {
 
     private static final int RECORD_ROWS = 8_192;
 
-    /** A client names at least this cluster version to say that it keeps transactions whole: see backup.proto. */
-    private static final int FIRST_VERSION_WITH_TURNS = 3;
-
-    private static final int FIRST_VERSION_WITH_LIST_RUNS = 5;
-
     private final PartitionAccess partitions;
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
@@ -64,12 +57,6 @@ final class PartitionReader {
 
     /** Whether the read must still wait for transactions across partitions. */
     private boolean needsBarrier = true;
-
-    /** Whether the client may store a part of a transaction across partitions, because it does not know turns. */
-    private final boolean ignoresTurns;
-
-    /** Whether the client would take the rows of a list's index for items. */
-    private final boolean ignoresListRuns;
 
     private final boolean isOfOneKey;
     private final WatchEvents.Form form;
@@ -113,16 +100,12 @@ final class PartitionReader {
     @GuardedBy("this")
     private boolean closed;
 
-    /**
-     * @param clientVersion see {@link io.aitta.api.Call#clientVersion}
-     * @param recordNanos how long one record may take to be read
-     */
+    /** @param recordNanos how long one record may take to be read */
     PartitionReader(
             PartitionAccess partitions,
             CollectionCodec collections,
             PartitionId partition,
             ReadPartitionRequest request,
-            int clientVersion,
             long recordNanos) {
         this.partitions = partitions;
         this.partition = partition;
@@ -132,8 +115,6 @@ final class PartitionReader {
                 ? Selection.of(KeySpan.ALL)
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
         this.isOfOneKey = !key.isEmpty();
-        this.ignoresTurns = !isOfOneKey && clientVersion < FIRST_VERSION_WITH_TURNS;
-        this.ignoresListRuns = clientVersion < FIRST_VERSION_WITH_LIST_RUNS;
         this.collections = collections;
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
@@ -203,13 +184,6 @@ final class PartitionReader {
     private void setNewestTurn(ChangesReply.Page page) {
         needsBarrier = false;
         if (page.hasFence()) {
-            if (ignoresTurns) {
-                throw ApiException.of(
-                        ErrorReason.MALFORMED_REQUEST,
-                        "the table '" + partition.table() + "' has transactions across partitions, and this client"
-                                + " could copy a part of one. Use the 'aitta' of release 0.5.0 or newer; for another"
-                                + " client, see ReadPartition in backup.proto");
-            }
             end.setNewestTurn(page.fence()).setLocked(page.isLocked());
         }
     }
@@ -260,9 +234,6 @@ final class PartitionReader {
         entries.stream()
                 .filter(entry -> entry.changes().hasSplit())
                 .forEach(entry -> end.putSplits(entry.changes().getSplit().getChild(), entry.index()));
-        if (ignoresListRuns && entries.stream().anyMatch(this::writesListRuns)) {
-            throw clientIgnoresListRuns();
-        }
         if (!entries.isEmpty()) {
             for (var response : WatchEvents.responses(partition.partition(), entries, form, collections)) {
                 add(response.getEventsList());
@@ -278,28 +249,6 @@ final class PartitionReader {
             add(List.of());
         }
         return CompletableFuture.completedFuture(null);
-    }
-
-    private boolean writesListRuns(Changed entry) {
-        return entry.changes().getChangesList().stream()
-                .filter(change -> change.getType() == ValueType.VALUE_TYPE_LIST)
-                .flatMap(change -> change.getFieldsList().stream())
-                .anyMatch(row -> !collections.isListItem(row.getName()));
-    }
-
-    private boolean hasListRuns(Row row) {
-        return row.field() == null
-                && row.value().type() == ValueType.VALUE_TYPE_LIST
-                && collections.length(row.value()) != row.value().fields();
-    }
-
-    private ApiException clientIgnoresListRuns() {
-        return ApiException.of(
-                ErrorReason.MALFORMED_REQUEST,
-                "the table '" + partition.table()
-                        + "' has a list with index rows, which this client would copy as items."
-                        + " Use the 'aitta' of release 0.5.0 or newer; for another client, see ReadPartition in"
-                        + " backup.proto");
     }
 
     private void endChanges(long fingerprint) {
@@ -435,14 +384,6 @@ final class PartitionReader {
         whole = true;
         setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
         begin(0);
-        if (ignoresTurns) {
-            // The partition's first turn may have arrived between the barrier and the snapshot.
-            return barrier().pass().thenAccept(this::setNewestTurn).thenCompose(none -> addFingerprint(page));
-        }
-        return addFingerprint(page);
-    }
-
-    private CompletionStage<Void> addFingerprint(ScanReply.Page page) {
         return isOfOneKey
                 ? CompletableFuture.completedFuture(null)
                 : fingerprintAt(page.index())
@@ -452,9 +393,6 @@ final class PartitionReader {
 
     private void addRows(ScanReply.Page page) {
         checkSnapshot(page.index());
-        if (ignoresListRuns && page.rows().rows().stream().anyMatch(this::hasListRuns)) {
-            throw clientIgnoresListRuns();
-        }
         var rows = RowEvents.of(page.rows().rows());
         add(rows.toWireRecord(), rows.count());
         next = page.rows().next();

@@ -1,6 +1,5 @@
 package io.aitta.kv.types;
 
-import com.google.protobuf.ByteString;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.HashField;
@@ -18,9 +17,6 @@ public interface CollectionCodec {
 
     /** The elements that a change has written or removed, as watchers see them: see {@code Event.fields} in kv.proto. */
     List<HashField> changedElements(Change change);
-
-    /** Whether a stored row of a list is an item, and not a part of the index of a list that was edited in the middle. */
-    boolean isListItem(ByteString storedName);
 
     /**
      * Adds elements to a collection, and saves the collection.

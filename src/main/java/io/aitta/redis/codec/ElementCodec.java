@@ -61,11 +61,6 @@ public final class ElementCodec {
         }
 
         @Override
-        public boolean isListItem(ByteString storedName) {
-            return ListValue.isItem(withoutGeneration(VALUE_TYPE_LIST, storedName));
-        }
-
-        @Override
         public void load(Elements rows, ValueType type, List<Element> elements, KeyspaceEvent event) {
             ElementCodec.load(rows, type, elements, event);
         }

@@ -15,6 +15,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -296,7 +297,8 @@ public final class BackupCreator {
                                 logEnd.filter(end -> end.batch() > start.batch())
                                         .orElse(start),
                                 begun.topologyEpoch())),
-                copyFor);
+                copyFor,
+                Set.of());
         // Reading verifies the checksum.
         ClusterData.of(repository, manifest);
         return manifest;

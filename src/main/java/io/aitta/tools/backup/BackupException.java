@@ -61,15 +61,6 @@ public class BackupException extends RuntimeException {
         }
     }
 
-    /** A file is intact, but only an older release reads it. Retention keeps such a backup. */
-    static final class OldFormat extends Corrupt {
-        private static final long serialVersionUID = 1L;
-
-        OldFormat(String sentence) {
-            super(sentence);
-        }
-    }
-
     /** A file of an encrypted location cannot be authenticated. Retention keeps such a backup, whose content is unknown. */
     static class Unauthentic extends Corrupt {
         private static final long serialVersionUID = 1L;

@@ -2,9 +2,11 @@ package io.aitta.tools.backup;
 
 import static com.google.common.base.Preconditions.checkArgument;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.aitta.common.OutsideText;
 import io.aitta.tools.backup.BackupException.Corrupt;
 import io.aitta.tools.backup.Manifest.TableBackup;
+import io.aitta.tools.backup.legacy.ChainedManifests;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,6 +18,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -55,7 +58,7 @@ public final class BackupRepository implements Closeable {
     /**
      * A run that has begun, with what is needed to resume it.
      *
-     * @param full false for an incremental backup of release 0.2.0
+     * @param full false for an incremental backup of release 0.1.0 or 0.2.0
      * @param tables the definitions of the tables to back up, without files
      * @param logStart the newest batch of the log before the run began; empty if there was no log
      * @param topologyEpoch the epoch of the topology that the tables come from
@@ -117,12 +120,10 @@ public final class BackupRepository implements Closeable {
             return backups.stream().filter(kind::isInstance).map(kind::cast).toList();
         }
 
-        /** The full backups with exactly this scope, the oldest first. */
+        /** The backups with exactly this scope that are full, or are once they are {@link #joined}; the oldest first. */
         public List<Manifest> fullBackups(Manifest.Scope scope) {
             return manifests().stream()
-                    .filter(backup -> backup.holdsAllData()
-                            && !backup.isTableCopy()
-                            && backup.scope().equals(scope))
+                    .filter(backup -> !backup.isTableCopy() && backup.scope().equals(scope))
                     .toList();
         }
 
@@ -285,12 +286,36 @@ public final class BackupRepository implements Closeable {
     }
 
     private Backup read(String name) throws IOException {
-        Class<? extends Backup> kind = name.endsWith(INCREMENT) ? Increment.class : Manifest.class;
-        Backup backup = ChecksummedJson.read(storage, name, kind);
+        Backup backup = name.endsWith(INCREMENT)
+                ? ChecksummedJson.read(storage, name, Increment.class)
+                : ChecksummedJson.read(storage, name, Manifest.class, ChainedManifests::upgrade);
         if (backup.number() != numberOf(name)) {
             throw new Corrupt("'" + storage.locate(name) + "' belongs to backup " + backup.number());
         }
         return backup;
+    }
+
+    /**
+     * Returns a manifest whose files have all data. That is the same manifest, unless it is one of the {@link ChainedManifests}.
+     *
+     * @param untilMillis the time after which the changes of its chains are left out, in Unix milliseconds; empty for none
+     * @throws Corrupt if a backup that it needs is missing, or lacks the state of that time
+     */
+    public Manifest joined(Manifest backup, OptionalLong untilMillis) throws IOException {
+        if (backup.holdsAllData()) {
+            return backup;
+        }
+        var chains = new ChainedManifests(
+                base -> ChecksummedJson.read(storage, manifestName(base), JsonNode.class, ChainedManifests::upgrade),
+                untilMillis.orElse(Long.MAX_VALUE));
+        try {
+            return ChecksummedJson.read(storage, manifestName(backup.number()), Manifest.class, chains::join);
+        } catch (ChainedManifests.BrokenChain | Corrupt broken) {
+            throw new Corrupt(
+                    "the chain of backup " + backup.number() + " is incomplete: " + broken.getMessage()
+                            + "; choose another backup from 'aitta backup list' with --until NUMBER",
+                    broken);
+        }
     }
 
     /** The name comes from a file that others may have written, and becomes part of the names of further files. */

@@ -12,6 +12,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.exc.ValueInstantiationException;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
@@ -22,6 +23,7 @@ import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.User;
 import io.aitta.tools.backup.BackupException.Corrupt;
+import io.aitta.tools.backup.legacy.Format4;
 import java.io.CharConversionException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -67,6 +69,12 @@ final class ChecksummedJson {
         }
     }
 
+    /** Changes the content of a file before it is decoded. */
+    @FunctionalInterface
+    interface Conversion {
+        void apply(ObjectNode content) throws IOException;
+    }
+
     private ChecksummedJson() {}
 
     /** Returns false, and changes nothing, if the file exists. */
@@ -84,29 +92,26 @@ final class ChecksummedJson {
 
     /** @throws Corrupt if the file is missing or corrupt */
     static <T> T read(BackupStorage storage, String name, Class<T> type) throws IOException {
+        return read(storage, name, type, content -> {});
+    }
+
+    /** @throws Corrupt if the file is missing or corrupt */
+    static <T> T read(BackupStorage storage, String name, Class<T> type, Conversion conversion) throws IOException {
         String file = storage.locate(name);
         try (var in = storage.read(name)) {
             JsonNode whole = MAPPER.readTree(in);
             int format = whole.path("format").asInt();
-            if (format == BackupFormat.NUMBER - 1) {
-                throw new BackupException.OldFormat(
-                        "'" + file + "' has the format of release 0.1.0, which this release does not read. The"
-                                + " 'aitta restore' of release 0.5.0 restores a full backup in that format");
-            } else if (format != BackupFormat.NUMBER) {
+            if (format != BackupFormat.NUMBER && format != Format4.NUMBER) {
                 throw new Corrupt("'" + file + "' has format " + format + ", which this release does not know");
             }
             JsonNode content = whole.path("content");
             if (!checksum(content).equals(whole.path("crc32c").asText())) {
                 throw new Corrupt("'" + file + "' is corrupt: its checksum is wrong");
             }
-            if (!content.isObject()) {
+            if (!(content instanceof ObjectNode object)) {
                 throw new Corrupt("'" + file + "' is corrupt: it has no content");
             }
-            if (type == Manifest.class && isIncremental(content)) {
-                throw new BackupException.OldFormat(
-                        "'" + file + "' is an incremental backup of release 0.2.0. The 'aitta restore' of that"
-                                + " release restores it, and --until NUMBER restores an earlier full backup");
-            }
+            conversion.apply(object);
             return MAPPER.treeToValue(content, type);
         } catch (NoSuchFileException e) {
             throw new Corrupt("'" + file + "' is missing", e);
@@ -115,13 +120,6 @@ final class ChecksummedJson {
         } catch (CharConversionException e) {
             throw new Corrupt("'" + file + "' is corrupt: " + e.getMessage(), e);
         }
-    }
-
-    /** Such a manifest must not be taken for a full backup: its files have only changes. */
-    private static boolean isIncremental(JsonNode manifest) {
-        return manifest.findValues("files").stream()
-                .flatMap(files -> files.findValues("base").stream())
-                .anyMatch(base -> base.asInt() != 0);
     }
 
     /** The message of a failure to decode, without Jackson's names of classes and positions. */

@@ -8,8 +8,8 @@ import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Event;
 import io.aitta.tools.backup.BackupException.Corrupt;
-import io.aitta.tools.backup.Manifest.PartitionFile;
 import io.aitta.tools.backup.Manifest.Segment;
+import io.aitta.tools.backup.legacy.Format4;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -42,6 +42,7 @@ public final class ChunkReader implements AutoCloseable {
     private final String file;
     private final InputStream in;
     private final CRC32C whole = new CRC32C();
+    private final boolean isFormat4;
     private final BackupBegin begin;
     private @Nullable BackupEnd end;
     private long events;
@@ -53,7 +54,9 @@ public final class ChunkReader implements AutoCloseable {
         this.file = storage.locate(name);
         this.in = new BufferedInputStream(read(storage, name));
         try {
-            if (!Arrays.equals(read(BackupFormat.MAGIC_BYTES), BackupFormat.magic())) {
+            byte[] magic = read(BackupFormat.MAGIC_BYTES);
+            isFormat4 = Format4.isMagic(magic);
+            if (!isFormat4 && !Arrays.equals(magic, BackupFormat.magic())) {
                 throw corrupt("it is not a backup file, or this release does not know its format");
             }
             BackupRecord first = record();
@@ -78,12 +81,9 @@ public final class ChunkReader implements AutoCloseable {
     /** @throws Corrupt if the file belongs to another partition or backup */
     public static ChunkReader open(BackupStorage storage, BackupFile stored, Segment segment) throws IOException {
         var reader = new ChunkReader(storage, stored.name(segment));
-        PartitionFile expected = stored.file();
-        boolean isFirst = segment.equals(expected.segments().get(0));
         boolean ours = reader.begin.getTableEpoch() == stored.table().epoch()
-                && reader.begin.getPartition() == expected.partition()
-                && reader.begin.getWhole() != segment.changes()
-                && (!isFirst || reader.begin.getAfterIndex() == 0);
+                && reader.begin.getPartition() == stored.originOf(segment).partition()
+                && reader.begin.getWhole() != segment.changes();
         if (!ours) {
             reader.close();
             throw new Corrupt("'" + reader.file + "' belongs to another partition or backup");
@@ -193,7 +193,10 @@ public final class ChunkReader implements AutoCloseable {
             throw corrupt("the record at byte " + recordAt + " has a wrong checksum");
         }
         try {
-            return BackupRecord.parseFrom(BackupFormat.decompress(payload, MAX_RECORD_BYTES));
+            return BackupRecord.parseFrom(
+                    isFormat4
+                            ? Format4.decompress(payload, MAX_RECORD_BYTES)
+                            : BackupFormat.decompress(payload, MAX_RECORD_BYTES));
         } catch (IOException e) {
             throw corrupt("the record at byte " + recordAt + " cannot be decoded: " + e.getMessage());
         }

@@ -3,6 +3,8 @@ package io.aitta.tools.backup;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonInclude.Include;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.aitta.common.Names;
 import io.aitta.common.SlotMap;
@@ -19,6 +21,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a full backup. It is written last: a backup without it is incomplete.
@@ -32,6 +35,7 @@ import java.util.stream.Collectors;
  * @param log the backup's place in the log of a continuous backup; empty if the location had no log, and in a manifest
  *     of release 0.2.0 or earlier
  * @param copyFor the scope of the log, if this is a {@linkplain #isTableCopy table copy}; otherwise empty
+ * @param bases empty, except in the {@link io.aitta.tools.backup.legacy.ChainedManifests}
  */
 public record Manifest(
         int number,
@@ -42,7 +46,8 @@ public record Manifest(
         Scope scope,
         List<TableBackup> tables,
         Optional<LogSpan> log,
-        Optional<Scope> copyFor)
+        Optional<Scope> copyFor,
+        @JsonInclude(Include.NON_EMPTY) Set<Integer> bases)
         implements Backup {
     /**
      * The place of a backup among the batches of the log. Unlike the backup's times, it cannot be wrong.
@@ -83,6 +88,7 @@ public record Manifest(
         BackupRepository.checkDirectory(directory);
         checkArgument(BackupRepository.numberOf(directory) == number, "%s belongs to another backup", directory);
         tables = List.copyOf(tables);
+        bases = Set.copyOf(bases);
     }
 
     /**
@@ -106,7 +112,7 @@ public record Manifest(
 
     @Override
     public boolean holdsAllData() {
-        return true;
+        return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
     }
 
     /**
@@ -121,11 +127,6 @@ public record Manifest(
                 .mapToLong(PartitionFile::timestampMillis)
                 .filter(millis -> millis <= end + ClockPeriod.TOLERANCE_MILLIS)
                 .reduce(end, Math::max);
-    }
-
-    @Override
-    public Set<Integer> bases() {
-        return Set.of();
     }
 
     /**
@@ -227,10 +228,33 @@ public record Manifest(
      * @param bytes the size of the file, which is compressed
      * @param crc32c the checksum of the file, in hexadecimal
      * @param digest the {@link RowDigest} of its rows, in hexadecimal. Empty if it has changes, or is of release 0.2.0
+     * @param origin null unless the manifest was {@linkplain BackupRepository#joined joined}
      */
-    public record Segment(int number, boolean changes, long events, long bytes, String crc32c, String digest) {
+    public record Segment(
+            int number,
+            boolean changes,
+            long events,
+            long bytes,
+            String crc32c,
+            String digest,
+            @JsonInclude(Include.NON_NULL) @Nullable Origin origin) {
         public Segment {
             digest = digest == null ? "" : digest;
+        }
+
+        Segment(int number, boolean changes, long events, long bytes, String crc32c, String digest) {
+            this(number, changes, events, bytes, crc32c, digest, null);
+        }
+    }
+
+    /**
+     * The backup and the partition under which a segment is stored.
+     *
+     * @param untilMillis its changes after this time are left out; in Unix milliseconds
+     */
+    public record Origin(String directory, int partition, long untilMillis) {
+        public Origin {
+            BackupRepository.checkDirectory(directory);
         }
     }
 
@@ -261,6 +285,11 @@ public record Manifest(
             List<Segment> segments) {
         public PartitionFile {
             segments = List.copyOf(segments);
+        }
+
+        /** False if the file has only the changes since an earlier backup. */
+        public boolean holdsAllData() {
+            return segments.isEmpty() || !segments.get(0).changes();
         }
 
         /** The {@link RowDigest} of all rows as they were read; empty if the file is of release 0.2.0. */

@@ -155,7 +155,7 @@ public final class Retention {
             Catalog catalog, Manifest.Scope scope, int oldestKept, Set<Integer> claimed) {
         var expired = new TreeSet<>(numbersOf(catalog, scope));
         catalog.unreadable().forEach((number, problem) -> {
-            if (!(problem instanceof BackupException.OldFormat || problem instanceof BackupException.Unauthentic)) {
+            if (!(problem instanceof BackupException.Unauthentic)) {
                 expired.add(number);
             }
         });

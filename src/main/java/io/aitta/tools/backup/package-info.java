@@ -3,7 +3,7 @@
  * {@link io.aitta.tools.backup.BackupCreator} makes, and one log of all changes ({@code BackupLog}), which
  * {@code ChangeShipper} writes. Start with {@link io.aitta.tools.backup.ScheduledBackup}, which runs the shipper once, or with
  * {@link io.aitta.tools.backup.ContinuousBackup}, which keeps it running. The subpackage {@code restore} loads a backup into a
- * cluster.
+ * cluster, and {@code legacy} reads the formats that are no longer written.
  *
  * <p>A restore is exact, or fails. Three rules see to that. A position names one history
  * ({@link io.aitta.common.Fingerprint}), and each batch continues the one before ({@link io.aitta.tools.backup.LogChain}).

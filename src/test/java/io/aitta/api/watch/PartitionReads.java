@@ -2,7 +2,6 @@ package io.aitta.api.watch;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Release;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -17,9 +16,7 @@ public final class PartitionReads {
 
     /** @param partitions must respond at once */
     public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
-        int version = Release.CURRENT.maxVersion();
-        var reader = new PartitionReader(
-                partitions, ElementCodec.ALL_TYPES, id, request, version, TimeUnit.HOURS.toNanos(1));
+        var reader = new PartitionReader(partitions, ElementCodec.ALL_TYPES, id, request, TimeUnit.HOURS.toNanos(1));
         var records = new ArrayList<BackupRecord>();
         do {
             records.add(asReceived(reader.next().toCompletableFuture().join().orElseThrow()));

@@ -172,7 +172,8 @@ class EncryptedBackupTest {
                         full.scope(),
                         full.tables(),
                         full.log(),
-                        full.copyFor()));
+                        full.copyFor(),
+                        full.bases()));
         assertThatThrownBy(() -> world.restore("")).hasMessageContaining("two locations were mixed");
     }
 

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,7 +36,16 @@ class RetentionTest {
         var files = List.of(new PartitionFile(0, SlotRange.ALL, 0, 0, 0, 0, 0, 0, "0", List.of()));
         var table = new TableBackup("t", 1, true, 1, Map.of(), TableOptions.getDefaultInstance(), files, List.of());
         newest = new Manifest(
-                number, beginRun(number), "cluster", 0, 0, scope, List.of(table), Optional.empty(), Optional.empty());
+                number,
+                beginRun(number),
+                "cluster",
+                0,
+                0,
+                scope,
+                List.of(table),
+                Optional.empty(),
+                Optional.empty(),
+                Set.of());
         BackupRepository.in(root).complete(newest);
     }
 
@@ -171,17 +181,6 @@ class RetentionTest {
         assertThat(directory).exists();
         assertThat(deletedToKeep(1)).containsExactly(1, 2, 3);
         assertThat(directory).doesNotExist();
-    }
-
-    @Test
-    void aBackupThatOnlyAnOlderReleaseReadsIsNeverDeleted() throws IOException {
-        backUp(Scope.CLUSTER);
-        Path directory = root.resolve(newest.directory());
-        Path manifest = Files.writeString(root.resolve("000001.json"), "{\"format\":4}");
-        backUp(Scope.CLUSTER);
-        backUp(Scope.CLUSTER);
-        assertThat(deletedToKeep(1)).containsExactly(2);
-        assertThat(List.of(manifest, directory)).allMatch(Files::exists);
     }
 
     @Test

@@ -22,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.LongConsumer;
 
 /**
@@ -90,12 +91,12 @@ public final class RestoreDrill {
                 }
             }
             // The full backup comes last, because its digests are the expected ones.
-            replay(full);
+            replay(repository.joined(full, OptionalLong.empty()));
             if (base.isPresent()) {
                 var copies = catalog.tableCopies().stream()
                         .filter(copy -> copy.number() < full.number())
                         .toList();
-                rollForward(head.orElseThrow(), base.get(), copies, full);
+                rollForward(head.orElseThrow(), repository.joined(base.get(), OptionalLong.empty()), copies, full);
             } else {
                 skipped.add("no changes are replayed, because no log leads from an earlier full backup to backup "
                         + full.number() + "; " + ADVICE);

@@ -22,6 +22,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -157,7 +158,7 @@ final class RestorePlanner implements Closeable {
 
     private String adviceOfFullBackupBefore(Backup backup) {
         return catalog.fullBackups(backup.scope()).stream()
-                .filter(full -> full.number() < backup.number())
+                .filter(full -> full.holdsAllData() && full.number() < backup.number())
                 .reduce((older, newer) -> newer)
                 .map(full -> "; --until " + full.number() + " restores the full backup before it")
                 .orElse("");
@@ -176,6 +177,10 @@ final class RestorePlanner implements Closeable {
     }
 
     private String adviceForCorruptFullBackup(Plan plan) {
+        if (!plan.backup().bases().isEmpty()) {
+            return "; the name of the file's directory begins with the number of its backup. Replace the file from a"
+                    + " copy of the location, or choose an earlier backup than that one with --until NUMBER";
+        }
         String earlier = adviceOfFullBackupBefore(plan.backup());
         if (earlier.isEmpty()) {
             return "; there is no earlier full backup. Replace the file from a copy of the location, or restore the"
@@ -189,6 +194,10 @@ final class RestorePlanner implements Closeable {
     }
 
     private Plan withoutLog(Consumer<TableBackup> checkEarly) throws IOException {
+        var chained = chainedAtTime();
+        if (chained.isPresent()) {
+            return alone(chained.get());
+        }
         if (catalog.newest() > 0
                 && (options.batch().isPresent() || options.untilMillis().isPresent())) {
             throw new BackupException("'" + repository.location() + "' has no log of changes, so it has no other states"
@@ -262,11 +271,26 @@ final class RestorePlanner implements Closeable {
         if (LogEnd.find(head, ranges, millis, options.batch()).orElse(null) instanceof LogEnd.AtTime end) {
             return withLog(head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
         }
+        var chained = chainedAtTime();
+        if (chained.isPresent()) {
+            return alone(chained.get());
+        }
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
         throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "
                 + (times.isEmpty() ? "no time yet" : String.join(", and ", times))
                 + ". Choose such a time, or a backup from 'aitta backup list' with --until NUMBER"
                 + adviceForSwitch(head, ranges, millis));
+    }
+
+    /** The first backup after the wanted time, if it has changes of its own: see {@link BackupRepository#joined}. */
+    private Optional<Manifest> chainedAtTime() {
+        return catalog.manifests().stream()
+                .filter(backup ->
+                        options.scope().table().map(backup.scope()::includes).orElse(true))
+                .filter(backup ->
+                        backup.startedMillis() >= options.untilMillis().orElse(Long.MAX_VALUE))
+                .findFirst()
+                .filter(backup -> !backup.holdsAllData() && options.batch().isEmpty());
     }
 
     /** Further sentences, if a time cannot be restored because a table was switched. */
@@ -304,7 +328,7 @@ final class RestorePlanner implements Closeable {
         var forks = new ArrayList<String>();
         for (Manifest base : Lists.reverse(bases)) {
             try {
-                Plan plan = rollForward(head, base, copies, end, checkEarly);
+                Plan plan = rollForward(head, repository.joined(base, OptionalLong.empty()), copies, end, checkEarly);
                 forks.forEach(fork -> warnings.accept(fork + "; backup " + base.number() + " is used instead"));
                 return plan;
             } catch (BackupException.Forked fork) {
@@ -353,7 +377,8 @@ final class RestorePlanner implements Closeable {
     }
 
     /** Restores a full backup without the log. */
-    private Plan alone(Manifest backup) {
+    private Plan alone(Manifest stored) throws IOException {
+        Manifest backup = repository.joined(stored, options.untilMillis());
         rejectIfPartial(backup);
         var tables = new ArrayList<TablePlan>();
         for (TableBackup table : tablesOf(backup)) {
@@ -369,7 +394,7 @@ final class RestorePlanner implements Closeable {
         if (tables.isEmpty()) {
             throw new BackupException("backup " + backup.number() + " holds " + noTable());
         }
-        return new Plan(backup, 0, null, tables, Optional.empty());
+        return new Plan(backup, options.untilMillis().orElse(0), null, tables, Optional.empty());
     }
 
     /**

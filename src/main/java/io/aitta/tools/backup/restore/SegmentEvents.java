@@ -1,5 +1,6 @@
 package io.aitta.tools.backup.restore;
 
+import com.google.common.collect.Iterators;
 import io.aitta.proto.v1.Event;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupFile;
@@ -78,7 +79,8 @@ final class SegmentEvents implements EventReader {
             if (record == null) {
                 verifyRest();
             } else {
-                events = record.iterator();
+                long untilMillis = stored.originOf(segment).untilMillis();
+                events = Iterators.filter(record.iterator(), event -> event.getTimestampMillis() <= untilMillis);
             }
         }
         return events.next();

@@ -543,7 +543,9 @@ final class BackupCommand extends CommandGroup {
                 .put("number", backup.number())
                 .put("tables", tablesOf(backup))
                 .put("partitions", partitions)
-                .put("whole_partitions", files.size())
+                .put(
+                        "whole_partitions",
+                        files.stream().filter(PartitionFile::holdsAllData).count())
                 .put("events", backup.events())
                 .put("bytes", backup.bytes())
                 .put("started_millis", backup.startedMillis());

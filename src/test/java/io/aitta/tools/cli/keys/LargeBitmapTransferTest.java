@@ -4,17 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.google.common.collect.Iterators;
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.Change;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.WatchTarget;
-import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.redis.port.RealRedis;
 import io.aitta.tools.cli.Shell;
-import io.grpc.ManagedChannelBuilder;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -98,30 +94,6 @@ class LargeBitmapTransferTest extends SingleNodeFixture {
             run("-t " + format + " import " + (format.equals("csv") ? "--as-writes " : "") + file);
             assertCopied(format);
             assertThat(Files.size(file)).isLessThan(1_000_000);
-        }
-    }
-
-    @Test
-    void aToolThatKnowsNoIndexRowsIsRejectedAtAListThatHasSome() {
-        var channel =
-                ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
-        try {
-            var oldTool = BackupGrpc.newBlockingStub(channel);
-            source.run("SELECT default");
-            source.jedis().eval("for i = 1, 999 do redis.call('rpush', KEYS[1], i) end", 1, "list");
-            source.run("LREM list 1 505");
-            var rows = ReadPartitionRequest.newBuilder().setTable("default").build();
-            var end = Iterators.getLast(oldTool.readPartition(rows)).getEnd();
-
-            source.jedis().eval("for i = 200, 800, 10 do redis.call('lrem', KEYS[1], 1, i) end", 1, "list");
-
-            for (var request :
-                    List.of(rows, rows.toBuilder().setAfter(end.getPosition()).build())) {
-                assertThatThrownBy(() -> Iterators.getLast(oldTool.readPartition(request)))
-                        .hasMessageContainingAll("index rows", "0.5.0");
-            }
-        } finally {
-            channel.shutdownNow();
         }
     }
 

@@ -4,14 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.google.common.collect.Iterators;
-import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.Seeds;
 import io.aitta.platform.config.Directories;
-import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.GetTopologyRequest;
-import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.redis.port.RealRedis.Current;
 import io.aitta.redis.port.RespClient;
 import io.aitta.tools.backup.BackupSource;
@@ -19,7 +15,6 @@ import io.aitta.tools.backup.restore.RowsAtCut;
 import io.aitta.tools.transfer.ExportFile;
 import io.aitta.tools.transfer.Pump;
 import io.aitta.tools.transfer.RowFormat;
-import io.grpc.ManagedChannelBuilder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -208,33 +203,6 @@ class WholeTransactionsTest extends LiveImportFixture {
 
         assertThat(balancesIn(file)).hasSameSizeAs(ACCOUNTS).containsOnly(1L);
         assertThat(errorOf("export " + withoutCopy + " --resume")).contains("was deleted", "--overwrite");
-    }
-
-    @Test
-    void aBackupToolThatKnowsNoTurnsIsRejectedAfterTheFirstTransaction() {
-        splitTable("default", 2);
-        var channel =
-                ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
-        try {
-            var oldTool = BackupGrpc.newBlockingStub(channel);
-            var rows = ReadPartitionRequest.newBuilder().setTable("default").build();
-            var end = Iterators.getLast(oldTool.readPartition(rows)).getEnd();
-            var changes = rows.toBuilder().setAfter(end.getPosition()).build();
-            assertThat(Iterators.getLast(oldTool.readPartition(changes)).hasEnd())
-                    .isTrue();
-
-            setBalances(1);
-
-            for (var request : List.of(rows, changes)) {
-                assertThatThrownBy(() -> oldTool.readPartition(request).next())
-                        .hasMessageContainingAll("transactions across partitions", "0.5.0");
-            }
-            var oneKey = rows.toBuilder().setKey(ByteString.copyFromUtf8("a")).build();
-            assertThat(Iterators.getLast(oldTool.readPartition(oneKey)).hasEnd())
-                    .isTrue();
-        } finally {
-            channel.shutdownNow();
-        }
     }
 
     private static List<Long> balancesIn(Path file) throws IOException {

@@ -2,12 +2,17 @@ package io.aitta.kv;
 
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.LiveImportState;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
+import io.aitta.proto.record.v1.StoredValue;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The operation that removes expired keys, and expired fields of hashes, in the order of the expiry index. They read as
@@ -43,7 +48,7 @@ final class ExpiryRemoval {
                 break;
             }
         }
-        keys.forgetOldRequests();
+        forgetOldRequests(keys);
         return RemoveExpiredOutcome.newBuilder()
                 .setRemoved(removed)
                 .setLookedAt(lookedAt)
@@ -70,7 +75,7 @@ final class ExpiryRemoval {
      */
     private static int removeFields(WriteView keys, ExpiryEntry entry, int limit) {
         var key = entry.key();
-        return keys.rowOf(entry)
+        return rowOf(keys, entry)
                 .filter(header -> !Expiry.isExpired(header, keys.nowMillis()))
                 .map(header -> new HashValue(Elements.of(keys, key, header)).removeExpired(limit, key.size()))
                 .orElse(0);
@@ -82,12 +87,38 @@ final class ExpiryRemoval {
      * @return whether the key was deleted
      */
     private static boolean removeKey(WriteView keys, ExpiryEntry entry) {
-        var expired = keys.rowOf(entry).filter(row -> Expiry.isExpired(row, keys.nowMillis()));
+        var expired = rowOf(keys, entry).filter(row -> Expiry.isExpired(row, keys.nowMillis()));
         if (expired.isPresent()) {
             keys.deleteExpired(entry.key(), expired.get());
         } else {
-            keys.deleteStale(entry);
+            deleteStale(keys, entry);
         }
         return expired.isPresent();
+    }
+
+    /** Deletes an entry of the expiry index that no longer belongs to its key. This does not count as a write. */
+    private static void deleteStale(WriteView keys, ExpiryEntry entry) {
+        keys.log(Change.newBuilder()
+                .setKey(entry.key())
+                .setStaleExpiryMillis(entry.expiresAtMillis())
+                .build());
+    }
+
+    /**
+     * The row of the key that an expiry index entry refers to, expired or not; empty if the entry is stale, because the
+     * key was deleted or has another expiry time now.
+     */
+    private static Optional<StoredValue> rowOf(WriteView keys, ExpiryEntry entry) {
+        return keys.storedRow(entry.key()).filter(value -> Expiry.dueMillis(value) == entry.expiresAtMillis());
+    }
+
+    /** Deletes the windows of {@link RequestRows} that have been kept for long enough, if there are any. */
+    private static void forgetOldRequests(WriteView keys) {
+        if (!keys.rows().locked().isAll()) {
+            keys.requests()
+                    .dueDeletion()
+                    .ifPresent(change -> keys.log(
+                            change.setSlots(SlotRanges.encode(keys.slots())).build()));
+        }
     }
 }

@@ -2,10 +2,12 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.space.Draft;
 import io.aitta.proto.record.v1.Change;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Finds the changes of an operation that are <em>superseded</em>: a later change of the same operation deletes or replaces
@@ -71,5 +73,34 @@ final class NetEffect {
     /** @param loggedBytes the size of all changes of the operation */
     boolean isWorthwhile(long loggedBytes) {
         return savedBytes >= Math.max(MIN_BYTES, MIN_SHARE * loggedBytes);
+    }
+
+    /**
+     * Logs the changes of the current operation anew: the superseded ones without their content, and the others with
+     * their drafts. The rows are written anew too, because they must be those that a replica derives from the log.
+     */
+    void rewrite(WriteView keys, OldValues oldValues, Map<Integer, Draft> remaining) {
+        var changes = keys.writes().takeOwnChanges();
+        keys.rows().rollBack();
+        keys.forgetStoredRow();
+        var untouched = new HashSet<ByteString>();
+        for (int i = 0; i < changes.size(); i++) {
+            var change = changes.get(i);
+            var draft = remaining.get(i);
+            if (isSuperseded(i)) {
+                untouched.add(change.getKey());
+                keys.log(eventsOf(change));
+            } else if (draft != null) {
+                keys.rows().requireWritable(draft.bytes());
+                var complete = change.toBuilder();
+                draft.fields().accept(complete);
+                keys.log(complete.build());
+            } else {
+                keys.log(
+                        discardsValue(change) && untouched.remove(change.getKey())
+                                ? oldValues.ofOldValue(change)
+                                : change);
+            }
+        }
     }
 }

@@ -189,7 +189,7 @@ final class PartitionLocks {
                             .setChanges(changes.size()));
         }
         entry.keys().begin(Integer.MAX_VALUE);
-        entry.keys().adopt(writes, changes);
+        TurnAdoption.adopt(entry.keys(), writes, changes);
         entry.commit();
         for (var applied : writes.getSessionsList()) {
             entry.countSessionOverhead(applied.getSerializedSize());

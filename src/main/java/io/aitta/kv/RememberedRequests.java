@@ -7,6 +7,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.Rejected;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SnapshotRow;
@@ -105,7 +106,7 @@ final class RememberedRequests {
                 ? keys.requests().current()
                 : RequestRows.windowOf(keys.clockMillis());
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            keys.putRequest(
+            putRequest(
                     firstKey,
                     SnapshotRow.newBuilder()
                             .setKey(ByteString.copyFrom(rowKey(bucket, window)))
@@ -115,5 +116,12 @@ final class RememberedRequests {
 
     private byte[] rowKey(int bucket, int window) {
         return RequestRows.key(bucket, window, operation.getRequestId().getHash());
+    }
+
+    /** Writes one of the {@link RequestRows}. This does not count as a write. */
+    private void putRequest(ByteString firstKey, SnapshotRow.Builder row) {
+        var change = Change.newBuilder().setKey(firstKey).setRequest(row).build();
+        keys.requests().onWrite(change);
+        keys.log(change);
     }
 }

@@ -12,9 +12,7 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LiveImportState;
-import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout;
-import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.Draft;
@@ -23,7 +21,6 @@ import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
-import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
@@ -35,12 +32,9 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
-import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.ErrorReason;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -60,20 +54,13 @@ import org.jspecify.annotations.Nullable;
  * checks that order.
  */
 final class WriteView extends KeySpace {
-    /**
-     * The deletion of a collection lists its rows only if their names total at most this many bytes. Otherwise it uses
-     * a range tombstone. See {@link Elements#FEW_ROWS}.
-     */
-    private static final int LISTED_NAME_BYTES = 8 << 10;
 
     private final WriteSet writes;
 
     /** Invariant: the clock stands still from the first write of an operation to the end of that operation. */
     private final LogClock clock;
 
-    /** Whether the table publishes the keyspace event {@code expired}. Every set then reads the old row. */
-    private final boolean announcesExpired;
-
+    private final OldValues oldValues;
     private final ToIntFunction<Publication> subscribers;
     private final boolean isTrial;
 
@@ -110,12 +97,12 @@ final class WriteView extends KeySpace {
             @Nullable Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
         super(rows, before.nextPosition());
         this.clock = clock;
-        this.announcesExpired = announcesExpired;
         this.subscribers = subscribers;
         this.isTrial = isTrial;
         this.lockedPartitions = lockedPartitions;
         writes = new WriteSet(before, history);
         mayHoldCollections = before.mayHoldCollections();
+        oldValues = new OldValues(this, announcesExpired);
     }
 
     /**
@@ -175,49 +162,9 @@ final class WriteView extends KeySpace {
         if (own != null && (own.hasHadAny() || writes.ownChanges().size() > 1)) {
             var net = new NetEffect(writes.ownChanges());
             if (own.hasHadAny() || net.isWorthwhile(rows().operationLogBytes())) {
-                rewrite(net, own.byPosition());
+                net.rewrite(this, oldValues, own.byPosition());
             }
         }
-    }
-
-    /**
-     * Logs the changes of the current operation anew: the superseded ones without their content, and the others with
-     * their drafts. The rows are written anew too, because they must be those that a replica derives from the log.
-     */
-    private void rewrite(NetEffect net, Map<Integer, Draft> remaining) {
-        var changes = writes.takeOwnChanges();
-        rows().rollBack();
-        forgetCachedRow();
-        var untouched = new HashSet<ByteString>();
-        for (int i = 0; i < changes.size(); i++) {
-            var change = changes.get(i);
-            var draft = remaining.get(i);
-            if (net.isSuperseded(i)) {
-                untouched.add(change.getKey());
-                log(NetEffect.eventsOf(change));
-            } else if (draft != null) {
-                rows().requireWritable(draft.bytes());
-                var complete = change.toBuilder();
-                draft.fields().accept(complete);
-                log(complete.build());
-            } else {
-                log(NetEffect.discardsValue(change) && untouched.remove(change.getKey()) ? ofOldValue(change) : change);
-            }
-        }
-    }
-
-    /** Makes a change discard the value that its key had before the operation, instead of a superseded value. */
-    private Change ofOldValue(Change discarding) {
-        var change = discarding.toBuilder()
-                .clearDroppedFields()
-                .clearDropsAllFields()
-                .clearStaleExpiryMillis();
-        if (discarding.getKind() == Change.Kind.SET) {
-            overwritten(change).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
-        } else {
-            row(change.getKey()).ifPresent(old -> dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
-        }
-        return change.build();
     }
 
     void commit() {
@@ -279,6 +226,16 @@ final class WriteView extends KeySpace {
 
     // ---- reading -----------------------------------------------------------------------------------------------
 
+    /** {@link #row}, for this package. */
+    Optional<StoredValue> storedRow(ByteString key) {
+        return row(key);
+    }
+
+    /** {@link #forgetCachedRow}, for this package. */
+    void forgetStoredRow() {
+        forgetCachedRow();
+    }
+
     @Override
     public boolean mayHaveChanged(WatchedKey watched) {
         var key = watched.getKey();
@@ -324,20 +281,12 @@ final class WriteView extends KeySpace {
                 .setEvent(event.text())
                 .setValue(value)
                 .setExpiresAtMillis(expiresAtMillis);
-        overwritten(change).ifPresent(old -> overwrite(old, change));
+        oldValues.overwritten(change).ifPresent(old -> oldValues.overwrite(old, change));
         if (value.size() > Chunks.MAX_UNCHUNKED) {
             change.setFieldCount(Chunks.count(value.size()));
             mayHoldCollections = true;
         }
         add(change);
-    }
-
-    /** The row that a change of the kind SET overwrites; empty if there is none, or if the change does not depend on it. */
-    private Optional<StoredValue> overwritten(ChangeOrBuilder set) {
-        if (!mayHoldCollections && set.getExpiresAtMillis() == 0 && !announcesExpired) {
-            return Optional.empty();
-        }
-        return row(set.getKey());
     }
 
     /** Redis commands may name the empty key, so that programs can read or delete it, but must not create it. */
@@ -347,22 +296,10 @@ final class WriteView extends KeySpace {
         }
     }
 
-    /**
-     * Adds to a change what is needed to replace the old value: the deletion of its rows and of its expiry index entry.
-     *
-     * <p>If the old value had expired, the sweeper will never find it, so this change carries the keyspace event
-     * {@code expired}. A separate change would have the same version, and a watcher that skips repeated versions would
-     * miss the new value.
-     */
-    private void overwrite(StoredValue old, Change.Builder change) {
-        change.setReplacesExpired(announcesExpired && Expiry.hasPassed(old.getExpiresAtMillis(), nowMillis()));
-        dropFields(old, replaceExpiry(old, change));
-    }
-
     @Override
     public void putCollection(Change.Builder change) {
         requireStorable(change.getKey());
-        row(change.getKey()).ifPresent(old -> replaceExpiry(old, change));
+        row(change.getKey()).ifPresent(old -> OldValues.replaceExpiry(old, change));
         mayHoldCollections = true;
         rows().countLogged(-writes.dropSupersededMetadata(change.getKey()));
         add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));
@@ -388,7 +325,10 @@ final class WriteView extends KeySpace {
     public void deleteCollection(Change.Builder change, @Nullable List<ByteString> names) {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
-            add(names == null || PackedRows.isPacked(old) ? dropFields(old, change) : dropFields(names, change));
+            add(
+                    names == null || PackedRows.isPacked(old)
+                            ? oldValues.dropFields(old, change)
+                            : OldValues.dropFields(names, change));
             writes.removed(Removal.ofKey(change.getKey(), old.getVersion()));
         });
     }
@@ -405,7 +345,7 @@ final class WriteView extends KeySpace {
                 .setFieldCount(old.getFields())
                 .setPackedRows(old.getPackedRows())
                 .setExpiresAtMillis(expiresAtMillis);
-        add(replaceExpiry(old, change));
+        add(OldValues.replaceExpiry(old, change));
         return true;
     }
 
@@ -437,7 +377,7 @@ final class WriteView extends KeySpace {
     }
 
     private void delete(StoredValue old, Change.Builder change) {
-        add(dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
+        add(oldValues.dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
         writes.removed(Removal.ofKey(change.getKey(), old.getVersion()));
     }
 
@@ -450,28 +390,12 @@ final class WriteView extends KeySpace {
         noteRangeRemoval(change, newestVersion);
     }
 
-    private void noteRangeRemoval(ChangeOrBuilder change, long newestVersion) {
+    void noteRangeRemoval(ChangeOrBuilder change, long newestVersion) {
         change.getDroppedKeysList().forEach(key -> writes.removed(Removal.ofKey(key, newestVersion)));
         change.getDroppedBucketsList().forEach(bucket -> writes.removed(Removal.ofBucket(bucket, newestVersion)));
         if (change.getKey().isEmpty() && change.getTo().isEmpty()) {
             writes.removedAll(newestVersion);
         }
-    }
-
-    /** Deletes an entry of the expiry index that no longer belongs to its key. This does not count as a write. */
-    void deleteStale(ExpiryEntry entry) {
-        log(Change.newBuilder()
-                .setKey(entry.key())
-                .setStaleExpiryMillis(entry.expiresAtMillis())
-                .build());
-    }
-
-    /**
-     * The row of the key that an expiry index entry refers to, expired or not; empty if the entry is stale, because the
-     * key was deleted or has another expiry time now.
-     */
-    Optional<StoredValue> rowOf(ExpiryEntry entry) {
-        return row(entry.key()).filter(value -> Expiry.dueMillis(value) == entry.expiresAtMillis());
     }
 
     @Override
@@ -492,59 +416,12 @@ final class WriteView extends KeySpace {
         return requests;
     }
 
-    /** Writes one of the {@link RequestRows}. This does not count as a write. */
-    void putRequest(ByteString firstKey, SnapshotRow.Builder row) {
-        var change = Change.newBuilder().setKey(firstKey).setRequest(row).build();
-        requests.onWrite(change);
-        log(change);
-    }
-
-    /** Deletes the windows of {@link RequestRows} that have been kept for long enough, if there are any. */
-    void forgetOldRequests() {
-        if (!rows().locked().isAll()) {
-            requests.dueDeletion()
-                    .ifPresent(change ->
-                            log(change.setSlots(SlotRanges.encode(slots())).build()));
-        }
-    }
-
     // ---- transactions across partitions ------------------------------------------------------------------------
 
     /** Sets the keys that the following operations must not touch. */
     void respect(LockedKeys locked) {
         rows().respect(locked);
         forgetCachedRow();
-    }
-
-    /**
-     * Makes a committed write set the current operation, which must then be committed too.
-     *
-     * @param changes the write set's changes, restricted to this partition's slots
-     */
-    void adopt(TurnWrites committed, List<Change> changes) {
-        writes.raiseRevision(committed.getRevision());
-        clock.raiseTo(committed.getTimestampMillis(), committed.getTimeMicros());
-        for (var ofTurn : changes) {
-            var change = ofTurn.hasRequest() ? adoptRequest(ofTurn) : ofTurn;
-            writes.raiseRevision(change.getVersion());
-            mayHoldCollections |= change.getFieldCount() > 0;
-            rows().writeCommitted(change, CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
-            writes.addCommitted(change);
-            switch (change.getKind()) {
-                case DELETE, EXPIRED -> writes.removed(Removal.ofKey(change.getKey(), change.getVersion()));
-                case RANGE_DELETED -> noteRangeRemoval(change, change.getVersion());
-                default -> {}
-            }
-        }
-        forgetCachedRow();
-    }
-
-    /** A coordinator does not know which of the alternating windows is current. */
-    private Change adoptRequest(Change row) {
-        boolean alternates = RequestRows.windowIn(row.getRequest().getKey().toByteArray()) >= RequestRows.FIRST_WINDOW;
-        var own = alternates ? RequestRows.movedTo(requests.current(), row) : row;
-        requests.onWrite(own);
-        return own;
     }
 
     @Override
@@ -613,35 +490,12 @@ final class WriteView extends KeySpace {
         return Change.newBuilder().setKind(kind).setKey(key).setVersion(version());
     }
 
-    /**
-     * Makes a change delete the key's old entry in the expiry index, if the change writes an entry with another time.
-     * If the new value does not expire, the old entry stays until it is due. Stale entries must be tolerated anyway,
-     * because a plain set does not always read the old value.
-     */
-    private static Change.Builder replaceExpiry(StoredValue old, Change.Builder change) {
-        long oldMillis = Expiry.dueMillis(old);
-        long newMillis = Expiry.dueMillis(change);
-        return newMillis != 0 && newMillis != oldMillis ? change.setStaleExpiryMillis(oldMillis) : change;
-    }
-
-    private Change.Builder dropFields(StoredValue old, Change.Builder change) {
-        return PackedRows.separateRows(old) == 0
-                ? change
-                : dropFields(Elements.fewNames(this, change.getKey(), old), change);
-    }
-
-    private static Change.Builder dropFields(@Nullable List<ByteString> names, Change.Builder change) {
-        boolean isListed =
-                names != null && names.stream().mapToInt(ByteString::size).sum() <= LISTED_NAME_BYTES;
-        return isListed ? change.addAllDroppedFields(names) : change.setDropsAllFields(true);
-    }
-
     private void add(Change.Builder change) {
         writes.countAsWrite();
         log(change.build());
     }
 
-    private void log(Change change) {
+    void log(Change change) {
         Invariant.check(
                 mayHoldCollections || change.getFieldCount() == 0 || change.getKind() == Change.Kind.EXPIRY_CHANGED,
                 "a change writes a collection, but the partition counts as having none");

@@ -52,7 +52,7 @@
  *   <li>Why a write waits or is sent again, and what resumes it: {@code WriteDelay}.
  *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are prefetched for it, {@code Trials}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
- *   <li>What a write logs: {@code WriteView}; what a rollback undoes, {@code WriteSet}.
+ *   <li>What a write logs: {@code WriteView}; about the value that it replaces, {@code OldValues}; what a rollback undoes, {@code WriteSet}.
  *   <li>What a transaction or script need not log: {@code NetEffect}; where its temporary collections are, {@code Drafts}.
  *   <li>Which expired keys and fields one operation removes: {@code ExpiryRemoval}.
  *   <li>The time of an operation: {@code LogClock}.

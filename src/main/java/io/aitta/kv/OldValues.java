@@ -1,0 +1,83 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.Expiry;
+import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.PackedRows;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.ChangeOrBuilder;
+import io.aitta.proto.record.v1.StoredValue;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adds to a change what a replica must know about the value that the change replaces or deletes.
+ *
+ * @param announcesExpired whether the table publishes the keyspace event {@code expired}. Every set then reads the old row
+ */
+record OldValues(WriteView keys, boolean announcesExpired) {
+    /**
+     * The deletion of a collection lists its rows only if their names total at most this many bytes. Otherwise it uses
+     * a range tombstone. See {@link Elements#FEW_ROWS}.
+     */
+    private static final int LISTED_NAME_BYTES = 8 << 10;
+
+    /** The row that a change of the kind SET overwrites; empty if there is none, or if the change does not depend on it. */
+    Optional<StoredValue> overwritten(ChangeOrBuilder set) {
+        if (!keys.mayHoldCollections() && set.getExpiresAtMillis() == 0 && !announcesExpired) {
+            return Optional.empty();
+        }
+        return keys.storedRow(set.getKey());
+    }
+
+    /**
+     * Adds to a change what is needed to replace the old value: the deletion of its rows and of its expiry index entry.
+     *
+     * <p>If the old value had expired, the sweeper will never find it, so this change carries the keyspace event
+     * {@code expired}. A separate change would have the same version, and a watcher that skips repeated versions would
+     * miss the new value.
+     */
+    void overwrite(StoredValue old, Change.Builder change) {
+        change.setReplacesExpired(announcesExpired && Expiry.hasPassed(old.getExpiresAtMillis(), keys.nowMillis()));
+        dropFields(old, replaceExpiry(old, change));
+    }
+
+    /** Makes a change discard the value that its key had before the operation, instead of a superseded value. */
+    Change ofOldValue(Change discarding) {
+        var change = discarding.toBuilder()
+                .clearDroppedFields()
+                .clearDropsAllFields()
+                .clearStaleExpiryMillis();
+        if (discarding.getKind() == Change.Kind.SET) {
+            overwritten(change).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
+        } else {
+            keys.storedRow(change.getKey())
+                    .ifPresent(old -> dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
+        }
+        return change.build();
+    }
+
+    /**
+     * Makes a change delete the key's old entry in the expiry index, if the change writes an entry with another time.
+     * If the new value does not expire, the old entry stays until it is due. Stale entries must be tolerated anyway,
+     * because a plain set does not always read the old value.
+     */
+    static Change.Builder replaceExpiry(StoredValue old, Change.Builder change) {
+        long oldMillis = Expiry.dueMillis(old);
+        long newMillis = Expiry.dueMillis(change);
+        return newMillis != 0 && newMillis != oldMillis ? change.setStaleExpiryMillis(oldMillis) : change;
+    }
+
+    Change.Builder dropFields(StoredValue old, Change.Builder change) {
+        return PackedRows.separateRows(old) == 0
+                ? change
+                : dropFields(Elements.fewNames(keys, change.getKey(), old), change);
+    }
+
+    static Change.Builder dropFields(@Nullable List<ByteString> names, Change.Builder change) {
+        boolean isListed =
+                names != null && names.stream().mapToInt(ByteString::size).sum() <= LISTED_NAME_BYTES;
+        return isListed ? change.addAllDroppedFields(names) : change.setDropsAllFields(true);
+    }
+}

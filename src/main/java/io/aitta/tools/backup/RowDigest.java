@@ -5,6 +5,8 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.tools.transfer.ItemHash;
+import java.util.List;
 
 /**
  * The digest of a partition's stored rows: keys, types, values, expiry times, and all rows of collections, including
@@ -19,41 +21,34 @@ public final class RowDigest {
 
     /** The share of one event of a full backup in the digest. */
     public static long of(Event event) {
-        return of(new RowHasher(), event);
-    }
-
-    /** Like {@link #of(Event)}, with a hasher that the caller reuses. */
-    static long of(RowHasher hasher, Event event) {
         var key = event.getKey();
         long sum = 0;
         if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
             for (HashField row : event.getFieldsList()) {
-                sum += ofRow(hasher, key, row.getName(), row.getValue());
+                sum += ofRow(key, row.getName(), row.getValue());
             }
             return sum;
         }
         if (event.getKind() != Event.Kind.KIND_SET) {
-            return ofKey(hasher, event, event.getType(), event.getValue());
+            return ofKey(event, event.getType(), event.getValue());
         }
         // The binlog has a large string as a whole, and the store has it in chunks. So every string counts as chunks.
         var value = event.getValue();
         for (int index = 0; index < Chunks.count(value.size()); index++) {
-            sum += ofRow(hasher, key, Chunks.name(index), Chunks.chunkOf(value, index));
+            sum += ofRow(key, Chunks.name(index), Chunks.chunkOf(value, index));
         }
-        return sum + ofKey(hasher, event, ValueType.VALUE_TYPE_STRING, Chunks.metadata(value.size()));
+        return sum + ofKey(event, ValueType.VALUE_TYPE_STRING, Chunks.metadata(value.size()));
     }
 
-    private static long ofKey(RowHasher hasher, Event event, ValueType type, ByteString metadata) {
-        return hasher.start(2)
-                .putItem(event.getKey())
-                .putItem(metadata)
+    private static long ofKey(Event event, ValueType type, ByteString metadata) {
+        return ItemHash.start(List.of(event.getKey(), metadata))
                 .putInt(type.getNumber())
                 .putLong(event.getExpiresAtMillis())
-                .hash();
+                .getAsLong();
     }
 
     /** The zero bytes at the end of a chunk do not count, because the store may leave them out. */
-    private static long ofRow(RowHasher hasher, ByteString key, ByteString name, ByteString value) {
+    private static long ofRow(ByteString key, ByteString name, ByteString value) {
         // A row arrives before its key's type is known. A string has at most 2^16 chunks.
         boolean mayBeChunk = name.size() == Integer.BYTES && name.byteAt(0) == 0 && name.byteAt(1) == 0;
         int length = value.size();
@@ -63,10 +58,6 @@ public final class RowDigest {
         if (mayBeChunk && length == 0) {
             return 0;
         }
-        return hasher.start(3)
-                .putItem(key)
-                .putItem(name)
-                .putItem(value.substring(0, length))
-                .hash();
+        return ItemHash.start(List.of(key, name, value.substring(0, length))).getAsLong();
     }
 }

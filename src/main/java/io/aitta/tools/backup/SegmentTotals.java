@@ -8,7 +8,6 @@ import java.util.List;
 /** Counts and hashes the events of one segment, while it is written or read. Not thread-safe. */
 final class SegmentTotals {
     private final BackupBegin begin;
-    private final RowHasher hasher = new RowHasher();
     private long events;
     private long keysOrChanges;
     private long digest;
@@ -25,7 +24,7 @@ final class SegmentTotals {
         long counted = more.size();
         if (begin.getWhole()) {
             for (Event event : more) {
-                digest += RowDigest.of(hasher, event);
+                digest += RowDigest.of(event);
                 counted -= event.getKind() == Event.Kind.KIND_FIELDS_CHANGED ? 1 : 0;
             }
         }

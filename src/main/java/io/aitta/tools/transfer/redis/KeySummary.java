@@ -90,7 +90,7 @@ sealed interface KeySummary {
         void add(ValueType of, Element element) {
             type = of;
             compared(element).ifPresent(items -> {
-                hash += ItemHash.start(items.items()).hash().asLong();
+                hash += ItemHash.start(items.items()).getAsLong();
                 elements++;
             });
         }

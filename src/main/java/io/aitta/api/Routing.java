@@ -2,7 +2,6 @@ package io.aitta.api;
 
 import com.google.common.base.Throwables;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;

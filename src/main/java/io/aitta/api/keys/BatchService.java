@@ -11,7 +11,7 @@ import io.aitta.api.Call;
 import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.types.Value;

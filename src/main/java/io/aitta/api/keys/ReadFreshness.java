@@ -2,7 +2,7 @@ package io.aitta.api.keys;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing.Target;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.ApiEnums;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;

@@ -6,7 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.types.Value;
 import io.aitta.proto.v1.ExistsRequest;

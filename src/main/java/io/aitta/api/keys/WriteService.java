@@ -6,7 +6,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.Feature;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.GrpcWrite;

@@ -7,7 +7,7 @@ import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PageSource;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.kv.types.CollectionCodec;

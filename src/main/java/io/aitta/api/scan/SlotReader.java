@@ -5,7 +5,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;

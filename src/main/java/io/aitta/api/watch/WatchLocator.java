@@ -2,7 +2,7 @@ package io.aitta.api.watch;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Seals;

@@ -3,7 +3,7 @@ package io.aitta.api.watch;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;

@@ -10,7 +10,7 @@ import io.aitta.api.Call;
 import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.ReadFreshness;

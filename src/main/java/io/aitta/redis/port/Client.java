@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.partition.replica.requests.ReadLevel;
@@ -190,7 +191,7 @@ public final class Client extends Recipient {
     }
 
     /** Whether the connection gets the weaker guarantees of a Redis Cluster in a table, instead of those of a single Redis. */
-    public boolean hasClusterRules(RoutingTable.TableRoutes routes) {
+    public boolean hasClusterRules(TableRoutes routes) {
         return knowsCluster() && routes.isRedisCluster();
     }
 

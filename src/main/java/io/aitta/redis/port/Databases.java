@@ -1,8 +1,8 @@
 package io.aitta.redis.port;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.Seals;
 import io.aitta.platform.security.AccessDenied;

@@ -6,7 +6,7 @@ import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.Backoff;
 import io.aitta.kv.DividedRead;

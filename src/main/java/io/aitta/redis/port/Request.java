@@ -6,7 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.platform.security.AccessDenied;

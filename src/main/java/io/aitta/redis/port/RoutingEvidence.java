@@ -1,6 +1,6 @@
 package io.aitta.redis.port;
 
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.KeyHash;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;

@@ -2,7 +2,7 @@ package io.aitta.redis.port;
 
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.platform.config.SentinelSettings;
 import io.aitta.proto.v1.Admin;

@@ -1,7 +1,7 @@
 package io.aitta.redis.port;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.LogClock;
 import io.aitta.partition.replica.requests.ReadLevel;

@@ -1,7 +1,7 @@
 package io.aitta.redis.port;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.platform.security.Principal;

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.kv.Blocking;
 import io.aitta.partition.replica.requests.Wait;
 import io.aitta.proto.record.v1.Outcome;

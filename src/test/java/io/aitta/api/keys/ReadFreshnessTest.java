@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.api.FakeTopology;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;

@@ -8,7 +8,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.FakeTopology;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.KeyHash;
 import java.util.Random;
 import java.util.function.IntPredicate;

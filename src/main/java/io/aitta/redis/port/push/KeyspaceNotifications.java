@@ -1,7 +1,7 @@
 package io.aitta.redis.port.push;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;

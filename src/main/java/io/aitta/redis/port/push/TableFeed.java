@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;

@@ -5,7 +5,7 @@ import com.google.common.collect.Multiset;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableRoutes;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.platform.security.Role;
 import io.aitta.redis.commands.RedisException;

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Release;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;
@@ -20,6 +19,7 @@ import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.topology.TableInfo;
+import io.aitta.topology.legacy.LegacyTopology;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -127,7 +127,7 @@ public final class TableRoutes {
     /** @throws ApiException if a merge of release 0.4.0 has paused the table */
     public void requireInService() {
         if (table.hasMerge()) {
-            throw ApiException.of(ErrorReason.TABLE_PAUSED, Release.unfinishedMerge(name()));
+            throw ApiException.of(ErrorReason.TABLE_PAUSED, LegacyTopology.unfinishedMerge(table));
         }
     }
 

@@ -10,8 +10,8 @@ import java.util.Arrays;
  * docs/internals/extending.md has the recipe.
  */
 public enum Feature {
-    /** Everything in release 0.5.0, which is always enabled. */
-    BASE(5),
+    /** Everything in release 0.6.0, which is always enabled. */
+    BASE(6),
 
     /** An export to CSV has the columns for expiry times and row numbers, which the import of release 0.6.0 rejects. */
     NUMBERED_CSV(7),

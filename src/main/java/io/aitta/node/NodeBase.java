@@ -93,7 +93,7 @@ record NodeBase(
             Lifecycle lifecycle,
             boolean hasFixedPort,
             Consumer<NodeStorage> preparation) {
-        ClusterVersionFile.requireSupportedIfMissing(
+        ClusterVersionFile.claim(
                 directory.path(),
                 () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
         String self = directory.identity().nodeId().value();

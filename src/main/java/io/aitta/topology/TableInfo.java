@@ -210,6 +210,7 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setCreatedEpoch(created.value())
                         .setPartitions(partitions)
                         .clearPartitionsWanted()
+                        .clearMerge()
                         .setLoadSource(source))
                 .beginningIn(recoveryEpoch);
     }
@@ -288,6 +289,11 @@ public final class TableInfo extends RecordView<TableRecord> {
     public TableInfo placedLike(TableInfo other) {
         return withZones(other.voterZones(), other.primaryZones())
                 .with(table -> table.clearLearners().putAllLearners(other.learners()));
+    }
+
+    /** Ends the pause of a merge of release 0.4.0. */
+    public TableInfo withoutMerge() {
+        return with(Table.Builder::clearMerge);
     }
 
     public TableInfo withBalanceDue(boolean due) {

@@ -186,9 +186,14 @@ public final class Topology {
 
     /**
      * The cluster version, which decides which features are enabled ({@link io.aitta.common.Feature}). It never
-     * decreases.
+     * decreases. The topology of an old release counts as having the lowest version that this release supports.
      */
     public int clusterVersion() {
+        return Math.max(storedClusterVersion(), Release.CURRENT.minVersion());
+    }
+
+    /** Below {@link #clusterVersion} until the orchestrator has converted the topology of an old release. */
+    public int storedClusterVersion() {
         return otherFields.getClusterVersion();
     }
 

@@ -1,7 +1,6 @@
 package io.aitta.topology;
 
 import io.aitta.common.NodeId;
-import io.aitta.common.Release;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Optional;
@@ -47,12 +46,6 @@ public record Upgrade(Topology topology) {
                     "cluster version " + version + " is not supported by release "
                             + byRelease(nodes(node -> !node.release().supports(version)))
                             + "; upgrade these nodes first");
-        }
-        for (TableInfo table : topology.tables()) {
-            // Only a downgrade can end this pause.
-            if (table.message().hasMerge()) {
-                return rejection(ErrorReason.MERGE_CONFLICT, Release.unfinishedMerge(table.name()));
-            }
         }
         var down = nodes(node -> !up.contains(node.id()));
         return down.isEmpty()

@@ -3,7 +3,8 @@
  * change it. Start at {@link io.aitta.topology.Topology}.
  *
  * <p>The packages below it decide what the orchestrator does, and are pure too: {@code rules} applies commands,
- * {@code balancer} plans moves, {@code reconciler} executes them, and {@code membership} forms the cluster.
+ * {@code balancer} plans moves, {@code reconciler} executes them, {@code membership} forms the cluster, and
+ * {@code legacy} converts the topologies of old releases.
  *
  * <p>The topology is made of the public API's messages ({@code Node}, {@code Table}, {@code Partition},
  * {@code Migration}), each in a record of {@code topology.proto} that adds what only the cluster needs.

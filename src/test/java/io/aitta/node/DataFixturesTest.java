@@ -1,18 +1,25 @@
 package io.aitta.node;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
 import io.aitta.ReleaseFixtures;
-import io.aitta.common.Fingerprint;
+import io.aitta.platform.config.ClusterVersionFile;
 import io.aitta.platform.config.Directories;
-import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.platform.security.Tokens;
-import io.aitta.tools.backup.BackupRepository;
-import io.aitta.tools.backup.Manifest.PartitionFile;
+import io.aitta.proto.v1.AcquireRequest;
+import io.aitta.proto.v1.Claim;
+import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.tools.cli.Shell;
 import io.aitta.tools.cli.keys.EveryType;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.Metadata;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -25,8 +32,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.IntFunction;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.zip.ZipEntry;
@@ -34,18 +44,15 @@ import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Starts a node on the data directory of each release ({@link ReleaseFixtures}), and restores its backup. Both must give
- * the replies that the release itself has given, which are in {@code replies.txt}.
- *
- * <p>A directory whose cluster version is no longer supported must be rejected. Its data must still be readable from
- * {@code finalized-data.zip}, in which later releases have finalized their upgrades: a cluster keeps the rows that it has inherited.
+ * Starts a node on the data directory that each release has written ({@link ReleaseFixtures}). It must give the replies that the
+ * release itself has given, which are in {@code replies.txt}, and have exactly the keys in {@code keys.txt}.
  */
 @Tag("slow")
 @Timeout(300)
@@ -55,6 +62,9 @@ class DataFixturesTest {
     private static final String ARROW = " => ";
     /** In the year 2200. */
     private static final String EXPIRY = "7258118400000";
+
+    /** The id of the claim that holds the lock "leader", since cluster version 6. */
+    private static final String CLAIM = "0123456789abcdef0123456789abcdef";
 
     /** They reach RocksDB and the full backup. */
     private static final List<String> FIRST_WRITES = List.of(
@@ -175,9 +185,7 @@ class DataFixturesTest {
             "SELECT split",
             "MGET " + join(40, i -> "k" + i));
 
-    /**
-     * The releases whose fixtures are not of cluster version 3. Their backups have formats that are no longer restored.
-     */
+    /** The releases without JSON, search indexes and coordinators. */
     private static final List<String> BEFORE_VERSION_3 = List.of("0.1.0", "0.2.0");
 
     /** Since cluster version 6: key prefixes, the right to flush, an expiry and a certificate. */
@@ -187,7 +195,21 @@ class DataFixturesTest {
             "web read-only --certificate CN=web");
 
     /** Only the releases since cluster version 6 have it. It has a key file, and a location with two backups. */
-    private static final String ENCRYPTED_BACKUP = "encrypted-backup.zip";
+    static final String ENCRYPTED_BACKUP = "encrypted-backup.zip";
+
+    /** The tables whose keys are in {@code keys.txt}. */
+    private static final List<String> TABLES = List.of("default", "ordered", "split");
+
+    /** For each type, the command that reads a whole value. */
+    private static final Map<String, String> WHOLE_VALUE = Map.of(
+            "string", "GET %s",
+            "hash", "HGETALL %s",
+            "set", "SMEMBERS %s",
+            "list", "LRANGE %s 0 -1",
+            "zset", "ZRANGE %s 0 -1 WITHSCORES",
+            "stream", "XRANGE %s - +",
+            "ReJSON-RL", "JSON.GET %s",
+            "array", "ARGETRANGE %s 0 9999");
 
     @TempDir
     Path dir;
@@ -195,15 +217,18 @@ class DataFixturesTest {
     @ParameterizedTest
     @MethodSource("io.aitta.ReleaseFixtures#all")
     void aNodeStartsOnTheDataDirectory(Path release) throws IOException {
-        Path data = unzip(supportedDataOf(release), dir.resolve("data"));
+        Path data = unzip(release.resolve("data.zip"), dir.resolve("data"));
         for (String part : List.of("binlog", "store")) {
             var inspected = new Shell("").run("inspect", part, data.toString());
             assertThat(inspected.status()).as(inspected.out() + inspected.err()).isZero();
         }
         try (var node = start(dir, data)) {
-            hasTheDataOf(release, node);
+            hasTheDataOf(dir, release, node);
+            if (hasVersion6(release)) {
+                keepsTheLockAndTheMaintenance(node);
+            }
             assertThat(run(dir, node, "-t ordered scan --ordered")).containsSubsequence("a", "1", "b", "2");
-            run(dir, node, "-t split set written again");
+            writesAcrossPartitions(node);
             if (!isBeforeVersion3(release)) {
                 // The coordinator and the indexer continue where they have stopped.
                 var writes = List.of(
@@ -217,131 +242,79 @@ class DataFixturesTest {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"0.1.0", "0.2.0"})
-    void aBackupInAnOldFormatIsRejectedUnchangedWithAdviceThatWorks(String name) throws IOException {
-        Path release = ReleaseFixtures.of(name);
-        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
-        var before = contentOf(backup);
-        try (var node = start(dir, dir.resolve("data"))) {
-            var rejected = new Shell(node.endpoint())
-                    .runLine("--timeout 2m --token-file " + dir.resolve("token") + " restore " + backup);
-            assertThat(rejected.status()).isEqualTo(3);
-            assertThat(contentOf(backup)).isEqualTo(before);
-            if (name.equals("0.1.0")) {
-                assertThat(rejected.err()).contains("'aitta restore' of release 0.5.0");
-            } else {
-                assertThat(rejected.err()).contains("incremental backup of release 0.2.0", "--until NUMBER");
-                run(dir, node, "restore " + backup + " --until 1 --with-users");
-                send(
-                        node,
-                        LATER_WRITES.stream()
-                                .filter(write -> !write.contains("IDMP"))
-                                .toList());
-                hasTheDataOf(release, node);
-            }
+    /** The tables of releases 0.1.0 and 0.2.0 have got their coordinators from the conversion. */
+    private static void writesAcrossPartitions(AittaNode node) {
+        var writes = List.of("SELECT split", "MSET " + join(7, i -> "k" + i + " v" + i));
+        assertThat(send(node, writes)).contains(writes.get(1) + ARROW + "OK");
+    }
+
+    /** The time of the maintenance may be over, so only the history is certain to show it. */
+    private void keepsTheLockAndTheMaintenance(AittaNode node) throws IOException {
+        var contender = shell(dir, node, "-t locks lock leader --no-wait -- true");
+        assertThat(contender.status()).as(contender.err()).isEqualTo(1);
+        assertThat(run(dir, node, "-t locks get leader")).contains("lock " + CLAIM);
+        assertThat(run(dir, node, "query --diff 1")).contains("maintenance");
+    }
+
+    @Test
+    void aConversionContinuesAfterACrash() throws IOException {
+        Path release = ReleaseFixtures.of("0.1.0");
+        Path original = unzip(release.resolve("data.zip"), dir.resolve("original"));
+        Path data = unzip(release.resolve("data.zip"), dir.resolve("data"));
+
+        // The node has claimed the directory, and has not converted the topology.
+        ClusterVersionFile.claim(data, Optional::empty);
+        try (var node = start(dir, data)) {
+            writesAcrossPartitions(node);
+        }
+
+        // The binlog of _meta has the converted topology. Neither the store nor the cached topology has it.
+        Directories.delete(data.resolve("store"));
+        Files.move(original.resolve("store"), data.resolve("store"));
+        Files.move(original.resolve("topology.bin"), data.resolve("topology.bin"), REPLACE_EXISTING);
+        try (var node = start(dir, data)) {
+            hasTheDataOf(dir, release, node);
+            writesAcrossPartitions(node);
+            assertThat(run(dir, node, "query --diff 1")).containsOnlyOnce("was converted");
+            run(dir, node, "upgrade finalize --yes");
         }
     }
 
-    static List<Path> sinceVersion3() throws IOException {
-        return ReleaseFixtures.all().stream()
-                .filter(release -> !isBeforeVersion3(release))
-                .toList();
-    }
-
-    @ParameterizedTest
-    @MethodSource("sinceVersion3")
-    void theBackupIsRestored(Path release) throws IOException {
-        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
+    /** Release 0.4.0 was killed when one merge had paused the table "paused", and another had emptied the table "split". */
+    @Test
+    void theUnfinishedMergesOfRelease040LoseNoKey() throws IOException {
+        Path release = ReleaseFixtures.of("0.4.0");
+        unzip(release.resolve("unfinished-merges.zip"), dir);
         try (var node = start(dir, dir.resolve("data"))) {
-            run(dir, node, "backup verify " + backup);
-            run(dir, node, "restore " + backup + " --with-users");
-            hasTheDataOf(release, node);
+            assertThat(send(node, List.of("SELECT paused", "MGET a b"))).contains("MGET a b" + ARROW + "[1, 2]");
+
+            assertThatThrownBy(() -> send(node, List.of("SELECT split", "GET k1")))
+                    .hasMessageContaining("aitta restore");
+            String report = shell(dir, node, "check").out().replaceAll("\\s+", " ");
+            var advice = Pattern.compile("'aitta (restore LOCATION [^']*)'").matcher(report);
+            assertThat(advice.find()).as(report).isTrue();
+            run(
+                    dir,
+                    node,
+                    advice.group(1).replace("LOCATION", dir.resolve("backup").toString()));
+            assertThat(keysOf(node)).isEqualTo(Files.readAllLines(release.resolve("keys.txt")));
         }
     }
 
-    static List<Path> sinceVersion6() throws IOException {
-        return ReleaseFixtures.all().stream()
-                .filter(DataFixturesTest::hasVersion6)
-                .toList();
-    }
-
-    @ParameterizedTest
-    @MethodSource("sinceVersion6")
-    void theEncryptedBackupIsRestored(Path release) throws IOException {
-        Path encrypted = unzip(release.resolve(ENCRYPTED_BACKUP), dir.resolve("encrypted"));
-        try (var node = start(dir, dir.resolve("data"))) {
-            run(dir, node, "restore " + locationAndKeyIn(encrypted));
-            hasTheDataOf(release, node);
-        }
-    }
-
-    private static String locationAndKeyIn(Path directory) {
+    static String locationAndKeyIn(Path directory) {
         return directory.resolve("location") + " --backup-key-file " + directory.resolve("key");
-    }
-
-    @ParameterizedTest
-    @MethodSource("io.aitta.ReleaseFixtures#all")
-    void incrementalBackupsContinueInTheLocation(Path release) throws IOException {
-        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
-        try (var node = start(dir, unzip(supportedDataOf(release), dir.resolve("data")))) {
-            run(dir, node, "backup create " + backup);
-            run(dir, node, "-t ordered set added afterwards");
-            run(dir, node, "backup create " + backup);
-
-            assertThat(fingerprintsInNewBackup(node, "new")).isNotEmpty().doesNotContain(Fingerprint.UNKNOWN);
-        }
-        try (var repository = BackupRepository.in(backup)) {
-            assertThat(repository.catalog().backups())
-                    .last()
-                    .matches(last -> last.number() == 4 && !last.holdsAllData());
-        }
-        try (var node = start(dir, dir.resolve("restored"))) {
-            run(dir, node, "restore " + backup + " --with-users");
-            hasTheDataOf(release, node);
-            assertThat(run(dir, node, "-t ordered get added")).contains("afterwards");
-        }
-    }
-
-    private List<Long> fingerprintsInNewBackup(AittaNode node, String name) throws IOException {
-        run(dir, node, "-t ordered backup create " + dir.resolve(name));
-        try (var repository = BackupRepository.in(dir.resolve(name))) {
-            return repository.catalog().manifests().get(0).tables().get(0).files().stream()
-                    .map(PartitionFile::fingerprint)
-                    .toList();
-        }
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void aDirectoryOfClusterVersionFourIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
-        Path data = unzip(ReleaseFixtures.of("0.4.0").resolve("data.zip"), dir.resolve("data"));
-        if (!hasVersionFile) {
-            Files.delete(data.resolve("cluster-version"));
-        }
-        var before = contentOf(data);
-        assertThatThrownBy(() -> start(dir, data).close())
-                .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("has cluster version 4")
-                .hasMessageContaining("Finalize the upgrade with release 0.5.0 first");
-        assertThat(contentOf(data)).isEqualTo(before);
     }
 
     private static boolean isBeforeVersion3(Path release) {
         return BEFORE_VERSION_3.contains(release.getFileName().toString());
     }
 
-    private static boolean hasVersion6(Path release) {
+    static boolean hasVersion6(Path release) {
         return Files.exists(release.resolve(ENCRYPTED_BACKUP));
     }
 
-    private static Path supportedDataOf(Path release) {
-        Path finalized = release.resolve("finalized-data.zip");
-        return Files.exists(finalized) ? finalized : release.resolve("data.zip");
-    }
-
     /** The hash of each file, except for the lock file, which has only a process id. */
-    private static Map<Path, Integer> contentOf(Path data) throws IOException {
+    static Map<Path, Integer> contentOf(Path data) throws IOException {
         var content = new TreeMap<Path, Integer>();
         try (var files = Files.walk(data)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
@@ -352,12 +325,13 @@ class DataFixturesTest {
         return content;
     }
 
-    private void hasTheDataOf(Path release, AittaNode node) throws IOException {
+    static void hasTheDataOf(Path dir, Path release, AittaNode node) throws IOException {
         var recorded = Files.readAllLines(release.resolve("replies.txt"));
         var commands = recorded.stream()
                 .map(line -> line.substring(0, line.indexOf(ARROW)))
                 .toList();
         assertThat(send(node, commands)).isEqualTo(recorded);
+        assertThat(keysOf(node)).isEqualTo(Files.readAllLines(release.resolve("keys.txt")));
         assertThat(run(dir, node, "table list"))
                 .containsPattern("split +auto +4 ")
                 .contains("ordered has an ordered index");
@@ -366,6 +340,26 @@ class DataFixturesTest {
                     .containsPattern("cart .* token until 2200-01-01T00:00:00Z .* read-write:default/cart:")
                     .containsPattern("web .*CN=web");
         }
+    }
+
+    /** For each key: its table, name, type and expiry time, and a hash of its value. */
+    private static List<String> keysOf(AittaNode node) {
+        var lines = new ArrayList<String>();
+        try (var redis = new EveryType(node.redisAddress())) {
+            redis.run("AUTH " + ADMIN_TOKEN);
+            for (String table : TABLES) {
+                redis.run("SELECT " + table);
+                for (String key : new TreeSet<>(redis.jedis().keys("*"))) {
+                    String type = redis.jedis().type(key);
+                    String value =
+                            redis.run(WHOLE_VALUE.get(type).formatted(key)).toString();
+                    String hash = Hashing.sha256().hashString(value, ISO_8859_1).toString();
+                    String expiry = redis.run("PEXPIRETIME " + key).toString();
+                    lines.add(String.join(" ", table, key, type, expiry, hash.substring(0, 16)));
+                }
+            }
+        }
+        return lines;
     }
 
     @BeforeAll
@@ -410,6 +404,9 @@ class DataFixturesTest {
         try (var node = start(dir, data)) {
             sendLaterWrites(node);
             Files.write(fixtures.resolve("replies.txt"), send(node, reads));
+            Files.write(fixtures.resolve("keys.txt"), keysOf(node));
+            holdLock(dir, node);
+            run(dir, node, "node maintenance n1 --for 24h --allow-downtime");
         }
         // As after a crash, the store is behind the binlogs.
         Directories.delete(data.resolve("store"));
@@ -417,6 +414,29 @@ class DataFixturesTest {
         zip(data, fixtures.resolve("data.zip"));
         zip(backup, fixtures.resolve("backup.zip"));
         zip(encrypted, fixtures.resolve(ENCRYPTED_BACKUP));
+    }
+
+    /** No lease lasts as long as a fixture, so the claim's key gets a later expiry. */
+    private static void holdLock(Path dir, AittaNode node) throws IOException {
+        run(dir, node, "table create locks");
+        var headers = new Metadata();
+        headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer " + ADMIN_TOKEN);
+        var channel = Grpc.newChannelBuilder(node.endpoint(), InsecureChannelCredentials.create())
+                .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
+                .build();
+        try {
+            LockingGrpc.newBlockingStub(channel)
+                    .acquire(AcquireRequest.newBuilder()
+                            .setTable("locks")
+                            .setKey(ByteString.copyFromUtf8("leader"))
+                            .setClaim(Claim.newBuilder().setId(CLAIM).setLeaseMillis(86_400_000))
+                            .build())
+                    .forEachRemaining(
+                            response -> assertThat(response.getAcquired()).isTrue());
+        } finally {
+            channel.shutdownNow();
+        }
+        send(node, List.of("SELECT locks", "PEXPIREAT leader " + EXPIRY));
     }
 
     private static void sendLaterWrites(AittaNode node) throws IOException, InterruptedException {
@@ -437,7 +457,7 @@ class DataFixturesTest {
         assertThat(response.statusCode()).as(response.body()).isEqualTo(204);
     }
 
-    private static AittaNode start(Path dir, Path data) throws IOException {
+    static AittaNode start(Path dir, Path data) throws IOException {
         Files.writeString(dir.resolve("token"), ADMIN_TOKEN);
         Path tokens = Files.writeString(dir.resolve("tokens"), "root " + Tokens.hashed(ADMIN_TOKEN) + " admin\n");
         return AittaNode.builder()
@@ -450,9 +470,12 @@ class DataFixturesTest {
                 .awaitReady(LIMIT);
     }
 
-    private static String run(Path dir, AittaNode node, String line) {
-        var result =
-                new Shell(node.endpoint()).runLine("--timeout 2m --token-file " + dir.resolve("token") + " " + line);
+    private static Shell.Result shell(Path dir, AittaNode node, String line) {
+        return new Shell(node.endpoint()).runLine("--timeout 2m --token-file " + dir.resolve("token") + " " + line);
+    }
+
+    static String run(Path dir, AittaNode node, String line) {
+        var result = shell(dir, node, line);
         assertThat(result.status())
                 .as("%s: %s%s", line, result.out(), result.err())
                 .isZero();
@@ -460,7 +483,7 @@ class DataFixturesTest {
     }
 
     /** Returns each Redis command with its reply. */
-    private static List<String> send(AittaNode node, List<String> commands) {
+    static List<String> send(AittaNode node, List<String> commands) {
         try (var redis = new EveryType(node.redisAddress())) {
             redis.run("AUTH " + ADMIN_TOKEN);
             return commands.stream()
@@ -497,7 +520,7 @@ class DataFixturesTest {
         return archive;
     }
 
-    private static Path unzip(Path archive, Path directory) throws IOException {
+    static Path unzip(Path archive, Path directory) throws IOException {
         try (var in = new ZipInputStream(Files.newInputStream(archive))) {
             for (ZipEntry entry; (entry = in.getNextEntry()) != null; ) {
                 Path file = directory.resolve(entry.getName());

@@ -151,7 +151,7 @@ class ClusterJoinerTest {
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()
-                .contains("too new for the cluster, which has cluster version 4", "with release 0.5.0 first");
+                .contains("running node n2 (127.0.0.1:2), which has cluster version 4", "stop all nodes");
         assertThat(found).isNotDone();
     }
 

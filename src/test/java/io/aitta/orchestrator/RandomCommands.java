@@ -150,7 +150,7 @@ final class RandomCommands {
                                 .setLocation("/backups")
                                 .setStartedMillis(random.nextInt(1_000))
                                 .build();
-            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 6 : 1 + random.nextInt(7));
+            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 7 : 2 + random.nextInt(7));
             case 18 -> AdminRequests.place(random.nextBoolean() ? "a" : "b", Map.of("b", random.nextInt(2)));
             case 19 -> AdminRequests.moveToRegion(random.nextBoolean() ? "a" : "b");
             case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
@@ -241,7 +241,7 @@ final class RandomCommands {
         String name = "n" + random.nextInt(9);
         return NodeInfo.unregistered(
                         new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4))
-                .withRelease(new Release("r", 5, random.nextInt(8) == 0 ? 5 : 6));
+                .withRelease(new Release("r", 6, random.nextInt(8) == 0 ? 6 : 7));
     }
 
     private NodeId node() {

@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.Release;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import java.util.ArrayList;
@@ -23,11 +24,10 @@ class TopologyViewTest {
     }
 
     @Test
-    void aTopologyOfVersionFourIsReportedWithAdviceAndNotUsed() {
+    void theTopologyOfAnOldReleaseIsUsedAtTheLowestSupportedVersion() {
         view.offer(at(1, "c").toBuilder().setClusterVersion(4).build());
-        assertThat(view.current()).isSameAs(Topology.EMPTY);
-        assertThat(view.whenUnsupported().toCompletableFuture().getNow(""))
-                .contains("too new for the cluster", "with release 0.5.0 first", "'aitta upgrade finalize'");
+        assertThat(view.current().knownClusterVersion()).isEqualTo(Release.CURRENT.minVersion());
+        assertThat(view.whenUnsupported().toCompletableFuture()).isNotDone();
     }
 
     @Test

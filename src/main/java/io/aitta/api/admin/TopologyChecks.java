@@ -12,7 +12,6 @@ import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 
 import io.aitta.common.NodeId;
-import io.aitta.common.Release;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.NodeVitals;
@@ -21,6 +20,7 @@ import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Upgrade;
 import io.aitta.topology.balancer.SpaceShortage;
+import io.aitta.topology.legacy.LegacyTopology;
 import io.aitta.topology.reconciler.SplitPolicy;
 import java.time.Instant;
 
@@ -139,7 +139,7 @@ record TopologyChecks(ClusterState cluster, Findings findings) {
         boolean hasIndexes =
                 IndexChecks.hasIndexes(table.name(), cluster.reports().nodes().values());
         if (table.message().hasMerge()) {
-            findings.add(CHECK_VERDICT_CRITICAL, CHECK_KIND_SPLIT, Release.unfinishedMerge(table.name()))
+            findings.add(CHECK_VERDICT_CRITICAL, CHECK_KIND_SPLIT, LegacyTopology.unfinishedMerge(table.message()))
                     .setTable(table.name());
         }
         if (table.awaitsSplits()) {

@@ -19,25 +19,34 @@ public final class ClusterVersionFile {
 
     private ClusterVersionFile() {}
 
-    /** @throws ResourceUnavailableException if this release is too old or too new for the directory */
+    /** @throws ResourceUnavailableException if this release is too old for the directory */
     static void requireSupported(Path dataDir) throws IOException {
         read(dataDir).ifPresent(version -> requireSupported(dataDir, version));
     }
 
     /**
-     * Checks a directory whose file has been lost, and does nothing if the file exists.
+     * Marks the directory of an old release as converted, so that this release may write to it: the old release then rejects the
+     * directory. Call this with the directory's lock, and before the journal or the store is opened.
      *
-     * @param cachedVersion supplies the version of the directory's cached topology; empty if there is none
-     * @throws ResourceUnavailableException if this release is too old or too new for that version
+     * @param cachedVersion supplies the version of the directory's cached topology, in case the file has been lost; empty if there is none
+     * @throws ResourceUnavailableException if this release is too old for the directory, or the file cannot be written
      */
-    public static void requireSupportedIfMissing(Path dataDir, Supplier<Optional<Integer>> cachedVersion) {
-        if (!Files.exists(dataDir.resolve(NAME))) {
-            cachedVersion.get().ifPresent(version -> requireSupported(dataDir, version));
+    public static void claim(Path dataDir, Supplier<Optional<Integer>> cachedVersion) {
+        try {
+            int version = read(dataDir).orElseGet(() -> cachedVersion.get().orElse(0));
+            if (version > 0) {
+                requireSupported(dataDir, version);
+                raise(dataDir, Math.max(version, Release.CURRENT.minVersion()));
+            }
+        } catch (IOException failure) {
+            throw new ResourceUnavailableException(
+                    dataDir.resolve(NAME) + " cannot be updated: " + failure.getMessage(), failure);
         }
     }
 
     private static void requireSupported(Path dataDir, int version) {
-        Release.CURRENT.problemWith("the data directory " + dataDir, version).ifPresent(problem -> {
+        int converted = Math.max(version, Release.CURRENT.minVersion());
+        Release.CURRENT.problemWith("the data directory " + dataDir, converted).ifPresent(problem -> {
             throw new ResourceUnavailableException(problem);
         });
     }

@@ -42,8 +42,21 @@ public record JoinerGreeting(
             int version = Math.min(maxVersion, Release.CURRENT.maxVersion());
             return Release.CURRENT.problemWith("a new cluster with node " + announcement.node(), version);
         }
-        // Use the higher version, because the sender's topology may be older than the receiver's.
-        int version = Math.max(clusterVersion, topology.knownClusterVersion());
-        return clusterVersion == 0 ? Optional.empty() : Release.CURRENT.problemWith("the cluster", version);
+        if (clusterVersion == 0 && maxVersion >= Release.CURRENT.minVersion()) {
+            return Optional.empty();
+        }
+        // The sender's topology may be older than the receiver's, but no node runs above the versions of its release.
+        boolean knowsCluster = topology.knownClusterVersion() > 0;
+        int known = Math.max(clusterVersion, knowsCluster ? topology.storedClusterVersion() : 0);
+        int version = known == 0 ? maxVersion : Math.min(maxVersion, known);
+        if (version >= Release.CURRENT.minVersion()) {
+            return Release.CURRENT.problemWith("the cluster", version);
+        }
+        // An old node that has not joined yet exits when it gets the receiver's response, which has the converted
+        // version.
+        return announcement.members() == 0 && knowsCluster
+                ? Optional.empty()
+                : Release.CURRENT.problemWith(
+                        "the running node " + announcement.node() + " (" + announcement.address() + ")", version);
     }
 }

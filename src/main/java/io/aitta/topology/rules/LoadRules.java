@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Release;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -13,6 +12,7 @@ import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand.AbortSwitch;
 import io.aitta.topology.TopologyCommand.ByAdmin;
 import io.aitta.topology.TopologyCommand.CancelLoad;
+import io.aitta.topology.legacy.LegacyTopology;
 import java.util.Optional;
 
 /**
@@ -110,7 +110,9 @@ final class LoadRules {
                 old.map(table -> table.createdEpoch().value()).orElse(0L) != begin.getReplacesEpoch()
                         || begin.getReplacesEpoch() > topology.epoch().value(),
                 "table '" + name + "' was created, dropped or replaced just now; repeat the command");
-        conflictIf(old.filter(table -> table.message().hasMerge()).isPresent(), Release.unfinishedMerge(name));
+        old.map(TableInfo::message)
+                .filter(table -> table.hasMerge() && begin.getMode() != LoadMode.LOAD_MODE_OVERWRITE)
+                .ifPresent(table -> conflictIf(true, LegacyTopology.unfinishedMerge(table)));
         TableInfo table = nextGeneration(topology, begin, defined, old, now);
         checkLimits(topology, table);
         var message = TableLoad.newBuilder()

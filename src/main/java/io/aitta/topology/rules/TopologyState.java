@@ -12,6 +12,7 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.legacy.LegacyTopology;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -36,7 +37,9 @@ public final class TopologyState {
 
     static {
         rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
-        rule(TopologyCommand.RegisterNode.class, NodeRules::register);
+        rule(
+                TopologyCommand.RegisterNode.class,
+                (topology, register) -> LegacyTopology.convert(topology, NodeRules.register(topology, register)));
         rule(TopologyCommand.ExpireMaintenance.class, MaintenanceRules::expire);
         rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
         rule(TopologyCommand.BeginSplits.class, SplitRules::begin);

@@ -35,7 +35,7 @@ class ReadFreshnessTest {
         var strong = ReadConsistency.READ_CONSISTENCY_STRONG;
 
         assertThatThrownBy(() -> ReadFreshness.of(strong, 0, NOTHING_SEEN, paused))
-                .hasMessageContaining("Start all nodes with release 0.5.0");
+                .hasMessageContaining("unfinished 'aitta table merge'");
     }
 
     @Test

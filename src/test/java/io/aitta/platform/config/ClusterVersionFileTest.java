@@ -26,34 +26,23 @@ class ClusterVersionFileTest {
     }
 
     @Test
-    void aDirectoryOfVersionFourIsRejectedWithAdviceBeforeAnythingIsWritten() throws IOException {
-        ClusterVersionFile.raise(dir, 4);
-        assertThatThrownBy(() -> DataDirectory.open(dir, Optional.empty()))
-                .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("too new for the data directory " + dir + ", which has cluster version 4")
-                .hasMessageContaining("Finalize the upgrade with release 0.5.0 first")
-                .hasMessageContaining("'aitta upgrade finalize'");
-        assertThat(dir.toFile().list()).containsExactly("cluster-version");
-        assertThat(dir.resolve("cluster-version")).hasContent("4");
+    void anOldDirectoryIsClaimedSoThatItsReleaseRejectsIt() throws IOException {
+        ClusterVersionFile.raise(dir, 1);
+        DataDirectory.open(dir, Optional.empty()).close();
+        ClusterVersionFile.claim(dir, Optional::empty);
+        assertThat(dir.resolve("cluster-version")).hasContent(Integer.toString(Release.CURRENT.minVersion()));
     }
 
     @Test
-    void aStillOlderDirectoryMustGoThroughEachRelease() throws IOException {
-        ClusterVersionFile.raise(dir, 3);
-        assertThatThrownBy(() -> DataDirectory.open(dir, Optional.empty()))
-                .hasMessageContaining("one release at a time up to 0.5.0");
-    }
+    void theCachedTopologyDecidesOnlyIfTheFileIsMissing() {
+        ClusterVersionFile.claim(dir, Optional::empty);
+        assertThatThrownBy(() -> ClusterVersionFile.claim(dir, () -> Optional.of(99)))
+                .hasMessageContaining("too old for the data directory");
+        assertThat(dir).isEmptyDirectory();
 
-    @Test
-    void theCachedTopologyDecidesOnlyIfTheFileIsMissing() throws IOException {
-        ClusterVersionFile.requireSupportedIfMissing(dir, Optional::empty);
-        ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(Release.CURRENT.minVersion()));
-        assertThatThrownBy(() -> ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(4)))
-                .hasMessageContaining("Finalize the upgrade with release 0.5.0 first");
-
-        // A node crashed after it had raised the file, and before it had cached the finalized topology.
-        ClusterVersionFile.raise(dir, Release.CURRENT.minVersion());
-        ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(4));
+        ClusterVersionFile.claim(dir, () -> Optional.of(4));
+        ClusterVersionFile.claim(dir, () -> Optional.of(99));
+        assertThat(dir.resolve("cluster-version")).hasContent(Integer.toString(Release.CURRENT.minVersion()));
     }
 
     @Test

@@ -276,11 +276,12 @@ class RestoreResumeTest {
     }
 
     @Test
-    void anUpgradeMustBeFinalizedFirst() {
+    void aClusterOfAnOldReleaseMustBeUpgradedFirst() {
         try (var world = new BackupWorld(temporary)) {
             var target = new SimulatedTarget();
             target.clusterVersion = 4;
-            assertThatThrownBy(restore(world, target, false)::run).hasMessageContainingAll("upgrade finalize", "0.5.0");
+            assertThatThrownBy(restore(world, target, false)::run)
+                    .hasMessageContainingAll("cluster version 4", "stop all nodes");
         }
     }
 

@@ -39,6 +39,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The joiner of the node "a". {@code JoinerSimulationTest} runs several joiners together. */
 class JoinerTest {
@@ -117,6 +119,34 @@ class JoinerTest {
         assertThat(greeted(newer)).singleElement().asString().contains("Stop", "cluster version 99");
         assertThat(joiner.state()).isEqualTo(State.ABORTED);
         assertThat(runFor(30 * SECOND)).isEmpty();
+    }
+
+    /** The last case is a cluster of the previous release whose own upgrade is not finalized. */
+    @ParameterizedTest
+    @CsvSource({"1, 1", "0, 4", "5, 5", "5, 6"})
+    void aNodeDoesNotJoinTheRunningNodesOfAnOldClusterVersion(int version, int maxVersion) {
+        start(THREE.toBuilder().setClusterVersion(Math.max(version, 1)).build());
+        var old = new JoinerGreeting(
+                member("b", "old", 2).announcement(), false, 7404, version, maxVersion, true, List.of(), false);
+        assertThat(greeted(old)).singleElement().asString().contains("Stop", "running node b", "stop all nodes");
+    }
+
+    @Test
+    void aStartingNodeOfAnOldReleaseIsToldAVersionAtWhichItExits() {
+        start(THREE.toBuilder().setClusterVersion(4).build());
+        var old = new JoinerGreeting(voter("b", "b", 0).announcement(), true, 7404, 4, 4, true, List.of(), false);
+        var actions = greeted(old);
+        assertThat(only(Exit.class, actions)).isEmpty();
+        assertThat(only(Greet.class, actions))
+                .isNotEmpty()
+                .allMatch(greet -> greet.greeting().clusterVersion() == Release.CURRENT.minVersion());
+    }
+
+    @Test
+    void aMemberThatHasOnlyMissedTheFinalizationIsJoined() {
+        start(THREE);
+        var stale = new JoinerGreeting(member("b", "old", 2).announcement(), false, 7404, 5, 6, true, List.of(), false);
+        assertThat(only(Join.class, greeted(stale))).hasSize(1);
     }
 
     @Test

@@ -36,12 +36,12 @@ class UpgradeRulesTest {
     @Test
     void aNewClusterGetsTheHighestVersionThatAllItsNodesSupport() {
         var nodes = List.of(
-                start("n1", new Release("a", 1, 7)).node(),
-                start("n2", new Release("b", 2, 5)).node());
+                start("n1", new Release("a", 1, 8)).node(),
+                start("n2", new Release("b", 2, 6)).node());
         var bootstrap =
                 new BootstrapCluster("c", nodes, List.of(id("n1")), 1, CreateTableRequest.getDefaultInstance(), 1);
         var first = (Decision.Changed) TopologyState.decide(Topology.EMPTY, bootstrap);
-        assertThat(first.next().clusterVersion()).isEqualTo(5);
+        assertThat(first.next().clusterVersion()).isEqualTo(6);
     }
 
     @Test
@@ -98,10 +98,10 @@ class UpgradeRulesTest {
     }
 
     @Test
-    void aReleaseCannotBeSkipped() {
+    void aRollingUpgradeCannotSkipARelease() {
         assertThat(cluster.rejected(start("n1", new Release("later", NEXT, NEXT + 1)))
                         .message())
                 .startsWith("release later is too new for the cluster, which has cluster version " + NOW)
-                .contains("one release at a time");
+                .contains("stop all nodes of the cluster, and then start each with release later");
     }
 }

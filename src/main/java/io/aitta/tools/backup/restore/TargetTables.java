@@ -55,7 +55,8 @@ record TargetTables(RestoreTarget target, List<Table> loads, Map<String, Table> 
     /** Names the search indexes and aliases that the table has now, and that its switch will remove or change. */
     void warnOfLostIndexes(RestoredTable restored, Consumer<String> warnings) {
         Table old = tables.get(restored.name());
-        if (old == null || old.getPartitions() > 1) {
+        // A table that a merge has paused would reject the request until its deadline.
+        if (old == null || old.getPartitions() > 1 || old.hasMerge()) {
             return;
         }
         String table = "table '" + restored.name() + "'";

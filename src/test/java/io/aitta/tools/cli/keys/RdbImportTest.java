@@ -383,7 +383,7 @@ class RdbImportTest extends SingleNodeFixture {
                 Topology.class,
                 topology -> topology.toBuilder().setClusterVersion(4).build());
         assertThat(proxied.runLine("import " + file(rdb(string("a", "1")))).err())
-                .contains("has cluster version 4", "with release 0.5.0 first")
+                .contains("has cluster version 4", "stop all nodes")
                 .hasLineCount(1);
         assertThat(proxy.requests(BeginLoadRequest.class)).isEmpty();
         assertThat(shell.runLine("exists a").status()).isEqualTo(1);

@@ -1,11 +1,17 @@
 package io.aitta.topology.balancer;
 
+import static io.aitta.topology.balancer.CountShares.FREE;
+import static io.aitta.topology.balancer.CountShares.FULL_PRICE;
+
 import io.aitta.common.NodeId;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.ToIntFunction;
+import java.util.stream.IntStream;
 
 /**
  * Chooses the nodes of a new table's partitions. A pure function: the same input gives the same placement.
@@ -24,7 +30,7 @@ import java.util.function.ToIntFunction;
  * joined would have all its traffic on that node.
  *
  * <p>Algorithm: first, zones and nodes get integral quotas, by filling them to a common level of replicas per weight.
- * Then each partition takes the nodes that are most behind their quotas. {@link MinCostBalancer} corrects the few
+ * Then each partition takes the nodes that are most behind their quotas. {@link CountShares} corrects the few
  * assignments that break a rule.
  */
 public final class Placement {
@@ -76,23 +82,49 @@ public final class Placement {
 
     private List<List<NodeId>> places() {
         int[] quotas = quotas();
-        int[][] least = new int[partitions][];
-        int[][] most = new int[partitions][];
-        int[] counts = new int[partitions];
-        Arrays.fill(least, shares.zoneLeast());
-        Arrays.fill(most, shares.zoneMost());
-        Arrays.fill(counts, replicas);
-        boolean[][] free = new boolean[partitions][nodes.size()];
-        double[] exact = Arrays.stream(quotas).asDoubleStream().toArray();
-        int[][] places = new MinCostBalancer(zoneOf, firstPlaces(quotas), free, least, most, counts, exact).targets();
-        new ElectionOrder(
-                        WeightedShares.proportional(weights, quotas, partitions), claims(Candidate::primaries), places)
-                .sort();
-        return Arrays.stream(places)
-                .map(place -> Arrays.stream(place)
-                        .mapToObj(node -> nodes.get(node).id())
-                        .toList())
+        var voters = new CountShares(
+                zoneOf, Arrays.stream(quotas).asDoubleStream().toArray(), new double[quotas.length], excess -> 0);
+        for (boolean[] first : firstPlaces(quotas)) {
+            List<Integer> holders = IntStream.range(0, first.length)
+                    .filter(node -> first[node])
+                    .boxed()
+                    .toList();
+            voters.add(
+                    holders, replicas, shares.zoneLeast(), shares.zoneMost(), node -> first[node] ? FREE : FULL_PRICE);
+        }
+        List<List<Integer>> places = voters.targets();
+        List<List<Integer>> primaries = primaries(places, quotas);
+        int[][] follows = new int[quotas.length][quotas.length];
+        return IntStream.range(0, partitions)
+                .mapToObj(partition -> inElectionOrder(
+                        places.get(partition), primaries.get(partition).get(0), follows))
                 .toList();
+    }
+
+    private List<List<Integer>> primaries(List<List<Integer>> places, int[] quotas) {
+        double[] own = WeightedShares.proportional(weights, quotas, partitions);
+        double[] excess = claims(Candidate::primaries);
+        Arrays.setAll(excess, node -> -excess[node] - own[node]);
+        var counts = CountShares.ofPrimaries(own, excess);
+        places.forEach(place -> counts.addPrimary(List.of(), place));
+        return counts.targets();
+    }
+
+    /**
+     * Sorts the nodes after the primary so that, when a node is lost, many nodes take over its partitions.
+     *
+     * @param follows by node, how often each other node comes next in the partitions so far; this method updates it
+     */
+    private List<NodeId> inElectionOrder(List<Integer> place, int primary, int[][] follows) {
+        var order = new ArrayList<>(place);
+        Collections.swap(order, 0, order.indexOf(primary));
+        for (int next = 1; next < replicas - 1; next++) {
+            int[] after = follows[order.get(next - 1)];
+            int best = Collections.min(order.subList(next, replicas), Comparator.comparingInt(node -> after[node]));
+            Collections.swap(order, next, order.indexOf(best));
+            after[best]++;
+        }
+        return order.stream().map(node -> nodes.get(node).id()).toList();
     }
 
     /**

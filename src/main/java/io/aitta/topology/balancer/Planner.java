@@ -22,8 +22,8 @@ import java.util.stream.Stream;
 
 /**
  * Plans which replicas to move where. A pure function of weights, zones, disk space, costs and the current placement.
- * The constraints come first, then the balance of CPU time and bytes ({@link NodeCosts}). The numbers of replicas and
- * primaries only break ties, which keeps an idle cluster even.
+ * The constraints come first. Then three resources are balanced: CPU time and bytes ({@link NodeCosts}), and the count of
+ * replicas or primaries ({@link CountShares}). The count only breaks ties, which keeps an idle cluster even.
  */
 public final class Planner {
     private Planner() {}
@@ -97,18 +97,15 @@ public final class Planner {
                 .flatMap(table -> TablePlan.of(topology, table, inProgress, nodes).stream())
                 .toList();
         var costs = new NodeCosts(nodes, tables, conditions);
-        tables.forEach(table -> table.planMoves(costs));
-        // Coordinators hold no data, so they are balanced among themselves.
+        // Coordinators hold no data, so they are counted among themselves.
         Collection<List<TablePlan>> kinds = tables.stream()
                 .collect(Collectors.partitioningBy(TablePlan::isOfCoordinator))
                 .values();
-        if (tables.stream().allMatch(TablePlan::isQuiet) && tables.stream().anyMatch(TablePlan::isBalanced)) {
-            kinds.forEach(alike -> new ClusterBalancer(alike, nodes, costs).plan());
-        }
+        kinds.forEach(alike -> planMoves(alike, nodes, costs));
         var preferences = new ArrayList<Preference>();
         var fixed = new HashSet<PartitionId>();
         for (List<TablePlan> alike : kinds) {
-            var primaries = new PrimaryBalancer(alike, nodes, costs);
+            var primaries = new PreferredPrimaries(alike, nodes, costs);
             preferences.addAll(primaries.preferences());
             fixed.addAll(primaries.tiedTogether());
         }
@@ -142,6 +139,18 @@ public final class Planner {
                 nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of(),
                 byCost.imbalances(),
                 byCost.summary());
+    }
+
+    private static void planMoves(List<TablePlan> tables, PlanNodes nodes, NodeCosts costs) {
+        double[] excess = new double[nodes.count()];
+        if (tables.stream().anyMatch(TablePlan::isBalancing)) {
+            tables.stream().filter(table -> !table.table().isMeta()).forEach(table -> table.shares()
+                    .addExcess(excess));
+        }
+        tables.forEach(table -> table.planMoves(costs, excess));
+        if (tables.stream().allMatch(TablePlan::isQuiet)) {
+            tables.forEach(table -> table.planMovesForTotals(costs, excess));
+        }
     }
 
     /**

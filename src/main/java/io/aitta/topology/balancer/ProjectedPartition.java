@@ -119,6 +119,11 @@ record ProjectedPartition(
                 && votersIn(nodes.zoneOf(to), from) <= votersIn(nodes.zoneOf(from), from);
     }
 
+    /** Whether the node can get a new replica of the partition now. */
+    boolean canMoveTo(int node) {
+        return nodes.canAcceptReplicas(node) && !isHeldBy(node) && nodes.hasSpaceFor(this, node);
+    }
+
     boolean isHeldBy(int node) {
         return voters.contains(node) || learners.contains(node);
     }

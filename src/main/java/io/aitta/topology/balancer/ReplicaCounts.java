@@ -22,9 +22,8 @@ final class ReplicaCounts {
         }
     }
 
-    /** Updates the counts and the costs for a newly planned move, and reserves the disk space for it. */
-    void apply(ProjectedPartition projected, PlannedMove move) {
-        costs.apply(projected, move);
+    /** Updates the counts for a newly planned move. */
+    void apply(PlannedMove move) {
         move.to().filter(id -> !move.promotes()).ifPresent(id -> replicas[nodes.position(id)]++);
         move.from().filter(id -> !move.demotes()).ifPresent(id -> replicas[nodes.position(id)]--);
     }
@@ -91,11 +90,5 @@ final class ReplicaCounts {
     /** Orders nodes with the fullest first; see {@link #compareFullness}. */
     int fullestFirst(int node, int other) {
         return -compareFullness(node, other, 0);
-    }
-
-    /** Whether moving a replica from {@code from} to {@code to} would even out their counts, and the costs allow it. */
-    boolean improvesBalance(ProjectedPartition projected, int to, int from) {
-        return (2L * replicas[to] + 1) * nodes.weight(from) < (2L * replicas[from] - 1) * nodes.weight(to)
-                && (!nodes.isCarrier(from) || costs.isTie(projected, from, to));
     }
 }

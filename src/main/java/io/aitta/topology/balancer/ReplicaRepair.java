@@ -120,7 +120,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, ReplicaCounts replicaCoun
         }
         int have = projected.voters().size();
         for (int node = 0; node < nodes.count(); node++) {
-            have += canGet(projected, node) || nodes.canAcceptReplicas(node) && isPromotable(projected, node) ? 1 : 0;
+            have += projected.canMoveTo(node) || nodes.canAcceptReplicas(node) && isPromotable(projected, node) ? 1 : 0;
         }
         return odd(Math.min(projected.wanted(), have));
     }
@@ -210,19 +210,15 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, ReplicaCounts replicaCoun
         int replacement = named >= 0 && isFree.test(named) ? named : -1;
         int best = replicaCounts.bestFor(projected, leaving, isFree.and(target::contains));
         if (best >= 0) {
-            boolean both = target.contains(replacement) && canGet(projected, replacement);
+            boolean both = target.contains(replacement) && projected.canMoveTo(replacement);
             return both ? replacement : best;
         }
         best = replicaCounts.bestFor(projected, leaving, isFree);
         boolean asGood = replacement >= 0
-                && canGet(projected, replacement)
+                && projected.canMoveTo(replacement)
                 && projected.votersIn(nodes.zoneOf(replacement), leaving)
                         <= projected.votersIn(nodes.zoneOf(best), leaving);
         return asGood ? replacement : best;
-    }
-
-    private boolean canGet(ProjectedPartition projected, int node) {
-        return nodes.canAcceptReplicas(node) && !projected.isHeldBy(node) && nodes.hasSpaceFor(projected, node);
     }
 
     private Optional<PlannedMove> evictLearner(ProjectedPartition projected, MoveCause cause) {
@@ -317,7 +313,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, ReplicaCounts replicaCoun
     }
 
     /** The best node in a zone or region for a learner. Excludes nodes that get a voter in the target placement. */
-    Optional<Integer> nodeForLearner(ProjectedPartition projected, List<Integer> target, String group) {
+    private Optional<Integer> nodeForLearner(ProjectedPartition projected, List<Integer> target, String group) {
         int best = replicaCounts.bestFor(
                 projected,
                 -1,
@@ -327,7 +323,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, ReplicaCounts replicaCoun
         return best < 0 ? Optional.empty() : Optional.of(best);
     }
 
-    PlannedMove replaceLearner(ProjectedPartition projected, int from, int to, MoveCause cause) {
+    private PlannedMove replaceLearner(ProjectedPartition projected, int from, int to, MoveCause cause) {
         return new PlannedMove(
                 projected.id(), Optional.of(nodes.id(to)), Optional.of(nodes.id(from)), Role.LEARNER, cause);
     }

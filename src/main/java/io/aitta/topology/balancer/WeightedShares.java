@@ -23,7 +23,7 @@ final class WeightedShares {
     static double[] filled(DoubleFunction<double[]> parts, double total, double top) {
         double low = 0;
         double high = top;
-        for (int step = 0; step < 100; step++) {
+        for (int step = 0; step < 100 && Math.nextUp(low) < high; step++) {
             double middle = (low + high) / 2;
             if (Arrays.stream(parts.apply(middle)).sum() < total) {
                 low = middle;
@@ -43,9 +43,11 @@ final class WeightedShares {
     static double[] proportional(int[] weights, int[] caps, double total) {
         IntStream all = IntStream.range(0, weights.length);
         double top = all.mapToDouble(i -> (double) caps[i] / weights[i]).max().orElse(0);
-        DoubleFunction<double[]> parts = level -> IntStream.range(0, weights.length)
-                .mapToDouble(i -> Math.min(caps[i], level * weights[i]))
-                .toArray();
+        DoubleFunction<double[]> parts = level -> {
+            double[] atLevel = new double[weights.length];
+            Arrays.setAll(atLevel, i -> Math.min(caps[i], level * weights[i]));
+            return atLevel;
+        };
         return filled(parts, total, top);
     }
 

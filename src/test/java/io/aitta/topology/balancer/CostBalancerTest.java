@@ -160,6 +160,19 @@ class CostBalancerTest {
     }
 
     @Test
+    void aMoveForTheCountsNeverPutsTwoVotersIntoOneZone() {
+        world.node("a1", "a", 1).node("b1", "b", 1).node("b2", "b", 100).node("c1", "c", 100);
+        world.table("t", 2, "b1 a1", "b1 a1", "b1 a1").balance("t").table("u", 1, "b2");
+        world.partitions("t").forEach(one -> costs.put(one.id(), new Costs.Cost(0, 1, 0)));
+        costs.put(world.partition("u", 0).id(), new Costs.Cost(0, 1_000, 0));
+        // The counts want b2 and c1. But b2 is too busy for the replica of b1, and c1 is down.
+        world.down("c1");
+        assertThat(after(0).moves()).isEmpty();
+        world.back("c1");
+        assertThat(after(0).moves()).extracting(PlannedMove::to).containsOnly(Optional.of(id("c1")));
+    }
+
+    @Test
     void aLargeLostReplicaIsRebuiltOnTheEmptiestNode() {
         world.nodes("n1", "n2", "n3", "n4", "n5").table("t", 3, "n1 n2 n3").lost("n3");
         world.table("large", 1, "n4").table("small", 1, "n5", "n5");

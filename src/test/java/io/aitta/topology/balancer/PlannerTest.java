@@ -406,6 +406,15 @@ class PlannerTest {
     }
 
     @Test
+    void aNewNodeThatIsDownDoesNotKeepSmallTablesFromAnother() {
+        PlanWorld world = new PlanWorld().nodes("n1", "n2", "n3", "n4").down("n3");
+        for (int table = 0; table < 8; table++) {
+            world.table("small-" + table, 2, "n1 n2").balance("small-" + table);
+        }
+        assertThat(world.planned()).hasSize(4).extracting(PlannedMove::to).containsOnly(Optional.of(id("n4")));
+    }
+
+    @Test
     void preferredPrimariesAreEvenedOutOverChainsWithoutAnyMove() {
         var world = new PlanWorld()
                 .nodes("n1", "n2", "n3")
@@ -462,6 +471,14 @@ class PlannerTest {
             assertThat(voters.getOrDefault(node, 0) + learners.getOrDefault(node, 0))
                     .isBetween(6, 8);
         }
+    }
+
+    @Test
+    void aNodeOfWeightZeroLosesAllItsLearnersWhenBalanced() {
+        var world = new PlanWorld().node("a1", "a", 1).node("f1", "far", 0).node("f2", "far", 1);
+        world.table("t", 1, "a1 +f1", "a1 +f2", "a1 +f2").change("t", table -> table.withLearners("far", 1));
+        world.zones("t", List.of("a"), List.of()).balance("t").settle();
+        assertThat(world.learners("t")).isEqualTo(Map.of("f2", 3));
     }
 
     @Test

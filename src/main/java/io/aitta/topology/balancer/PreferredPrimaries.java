@@ -6,6 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.Preference;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * {@code default}, because Sentinel sends the clients of all databases to that node. This does not apply to sharded
  * tables, or to databases that were split.
  */
-final class PrimaryBalancer {
+final class PreferredPrimaries {
     private final List<TablePlan> tables;
     private final PlanNodes nodes;
     private final NodeCosts costs;
@@ -40,7 +41,7 @@ final class PrimaryBalancer {
      */
     private final @Nullable ProjectedPartition firstDatabase;
 
-    PrimaryBalancer(List<TablePlan> tables, PlanNodes nodes, NodeCosts costs) {
+    PreferredPrimaries(List<TablePlan> tables, PlanNodes nodes, NodeCosts costs) {
         this.tables = tables;
         this.nodes = nodes;
         this.costs = costs;
@@ -61,10 +62,13 @@ final class PrimaryBalancer {
             table.projections().forEach(this::avoidDraining);
         }
         if (tables.stream().anyMatch(TablePlan::isBalanced)) {
-            tables.forEach(this::addShares);
-            tables.stream()
-                    .filter(table -> table.isBalanced() && !follows(table))
-                    .forEach(this::evenOut);
+            List<double[]> own = tables.stream().map(this::sharesOf).toList();
+            own.forEach(more -> Arrays.setAll(shares, node -> shares[node] + more[node]));
+            for (int table = 0; table < tables.size(); table++) {
+                if (tables.get(table).isBalanced() && !follows(tables.get(table))) {
+                    evenOut(tables.get(table), own.get(table));
+                }
+            }
         }
         tables.stream()
                 .filter(this::follows)
@@ -133,83 +137,69 @@ final class PrimaryBalancer {
         costs.prefer(projected, node);
     }
 
-    private void evenOut(TablePlan table) {
-        List<ProjectedPartition> movable = table.projections().stream()
-                .filter(projected -> places(projected).length > 0)
-                .toList();
-        int[][] places = movable.stream().map(this::places).toArray(int[][]::new);
-        boolean[] open = new boolean[places.length];
-        double[] own = ownShares(places);
-        double[] claims = new double[nodes.count()];
-        for (int partition = 0; partition < places.length; partition++) {
-            open[partition] =
-                    places[partition][0] != movable.get(partition).voters().get(0);
-            claims[places[partition][0]] += open[partition] ? 0 : 1;
-        }
-        for (int node = 0; node < claims.length; node++) {
-            claims[node] += shares[node] - own[node] - led[node];
-        }
-        new ElectionOrder(own, claims, places).evenOut(open);
-        if (!isHarmless(movable, places)) {
-            return;
-        }
-        for (int partition = 0; partition < places.length; partition++) {
-            if (movable.get(partition).voters().get(0) != places[partition][0]) {
-                prefer(movable.get(partition), places[partition][0]);
+    /**
+     * The changes are judged together for their harm to the balance of CPU time: a part of them might only pass a surplus
+     * primary around, plan after plan.
+     */
+    private void evenOut(TablePlan table, double[] own) {
+        double[] excess = new double[led.length];
+        Arrays.setAll(excess, node -> led[node] - shares[node]);
+        var counts = CountShares.ofPrimaries(own, excess);
+        var movable = new ArrayList<ProjectedPartition>();
+        for (ProjectedPartition projected : table.projections()) {
+            List<Integer> places = places(projected);
+            if (!places.isEmpty()) {
+                movable.add(projected);
+                counts.addPrimary(List.of(projected.voters().get(0)), places);
             }
         }
-    }
-
-    /**
-     * Whether the first of each partition's places can become its primary without harm to the balance of CPU time. The
-     * changes are judged together: a part of them might only pass a surplus primary around, plan after plan.
-     */
-    private boolean isHarmless(List<ProjectedPartition> movable, int[][] places) {
+        List<List<Integer>> targets = counts.targets();
         double[] more = new double[nodes.count()];
-        for (int partition = 0; partition < places.length; partition++) {
+        for (int partition = 0; partition < movable.size(); partition++) {
             double cores = costs.coresOfRole(movable.get(partition));
             more[movable.get(partition).voters().get(0)] -= cores;
-            more[places[partition][0]] += cores;
+            more[targets.get(partition).get(0)] += cores;
         }
-        return costs.cpu().isHarmless(more);
+        if (costs.cpu().isHarmless(more)) {
+            for (int partition = 0; partition < movable.size(); partition++) {
+                int node = targets.get(partition).get(0);
+                if (movable.get(partition).voters().get(0) != node) {
+                    prefer(movable.get(partition), node);
+                }
+            }
+        }
     }
 
     /**
      * The nodes that can be the partition's preferred primary: the voters that are on carriers, are up (or are already
      * preferred), and rank best by the table's zones. Empty if there are none.
      */
-    private int[] places(ProjectedPartition projected) {
+    private List<Integer> places(ProjectedPartition projected) {
         int first = projected.voters().get(0);
         return projected.voters().stream()
                 .filter(node -> nodes.isCarrier(node) && (node == first || nodes.isUp(node)))
                 .filter(projected::mayBePreferred)
-                .mapToInt(Integer::intValue)
-                .toArray();
+                .toList();
     }
 
-    private void addShares(TablePlan table) {
+    private double[] sharesOf(TablePlan table) {
         if (table.table().isMeta() || follows(table)) {
-            // This primary is not balanced, so add it to the share of its current node.
-            shares[table.projections().get(0).voters().get(0)]++;
-            return;
+            // This primary is not balanced, so it belongs to the share of its current node.
+            double[] own = new double[nodes.count()];
+            own[table.projections().get(0).voters().get(0)] = 1;
+            return own;
         }
-        double[] own = ownShares(table.projections().stream().map(this::places).toArray(int[][]::new));
-        Arrays.setAll(shares, node -> shares[node] + own[node]);
-    }
-
-    private double[] ownShares(int[][] places) {
         // Nodes that are not carriers hold nothing here, so their weight does not matter. But it must be above 0.
         int[] weights = IntStream.range(0, nodes.count())
                 .map(node -> Math.max(1, nodes.weight(node)))
                 .toArray();
         int[] held = new int[weights.length];
-        int led = 0;
-        for (int[] place : places) {
-            led += place.length > 0 ? 1 : 0;
-            for (int node : place) {
-                held[node]++;
-            }
+        int primaries = 0;
+        for (ProjectedPartition projected : table.projections()) {
+            List<Integer> places = places(projected);
+            primaries += places.isEmpty() ? 0 : 1;
+            places.forEach(node -> held[node]++);
         }
-        return WeightedShares.proportional(weights, held, led);
+        return WeightedShares.proportional(weights, held, primaries);
     }
 }

@@ -2,6 +2,9 @@ package io.aitta.tools.backup.legacy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.ReleaseFixtures;
 import io.aitta.SingleNodeFixture;
 import io.aitta.tools.backup.BackupRepository;
@@ -17,6 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -86,6 +91,39 @@ class ChainedManifestsTest extends SingleNodeFixture {
         unzip("0.1.0");
         assertRejected("2020-01-01T00:00:00Z", "--until NUMBER");
         assertRejected("2200-01-01T00:00:00Z", "--until NUMBER");
+    }
+
+    @Test
+    void aTableThatWasCreatedLaterDoesNotPreventTheRestoreOfAnother() throws IOException {
+        unzip("0.1.0");
+        editTablesOfBackup2(
+                tables -> ((ObjectNode) tables.at("/0/files/0")).put("base", 0).put("timestampMillis", Long.MAX_VALUE));
+        assertRestores(timeBeforeBackup2());
+    }
+
+    @Test
+    void aTimeAtWhichADroppedTableMayHaveExistedIsNotRestoredWithoutIt() throws IOException {
+        unzip("0.1.0");
+        editTablesOfBackup2(tables -> tables.remove(0));
+        var result = run("restore " + location() + " --overwrite --until " + timeBeforeBackup2());
+        assertThat(result.status()).isEqualTo(3);
+        assertThat(result.err()).contains("table 'default' was dropped between backups 1 and 2");
+        assertRestores(timeBeforeBackup2());
+    }
+
+    private String timeBeforeBackup2() {
+        return List.copyOf(states.keySet()).get(1);
+    }
+
+    /** The first table is 'default'. */
+    private void editTablesOfBackup2(Consumer<ArrayNode> edit) throws IOException {
+        var mapper = new ObjectMapper();
+        var file = location().resolve("000002.json").toFile();
+        var whole = (ObjectNode) mapper.readTree(file);
+        edit.accept((ArrayNode) whole.at("/content/tables"));
+        var crc = new CRC32C();
+        crc.update(mapper.writeValueAsBytes(whole.path("content")));
+        mapper.writeValue(file, whole.put("crc32c", Long.toHexString(crc.getValue())));
     }
 
     private List<Integer> deletedToKeepOne() throws IOException {

@@ -25,9 +25,6 @@ final class CountShares {
     static final int FULL_PRICE = 2;
     static final int FORBIDDEN = -1;
 
-    /** The pull for primaries. A transfer copies nothing, so any improvement of the totals is worth its price. */
-    private static final DoubleUnaryOperator STRONG_PULL = excess -> 1_000 * excess;
-
     /** A pull that is worth no price, and so only chooses among equally cheap results. */
     static final DoubleUnaryOperator WEAK_PULL = excess -> 0.1 * excess / (1 + Math.abs(excess));
 
@@ -66,9 +63,12 @@ final class CountShares {
         ways = new int[shares.length][0];
     }
 
-    /** Counts primaries, which have no limits by zone. */
+    /**
+     * Counts primaries, which have no limits by zone. A transfer copies nothing, so their pull makes any improvement of the
+     * totals worth its price.
+     */
     static CountShares ofPrimaries(double[] shares, double[] excess) {
-        return new CountShares(new int[shares.length], shares, excess, STRONG_PULL);
+        return new CountShares(new int[shares.length], shares, excess, more -> 1_000 * more);
     }
 
     /** Adds a partition whose primary must be one of {@code places}. {@code present} has its primary, if it has one. */

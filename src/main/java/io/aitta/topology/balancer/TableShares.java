@@ -30,10 +30,6 @@ final class TableShares {
     // A deviation of one whole replica. Slightly below 1, to allow for floating-point errors.
     private static final double ONE = 1 - 1e-6;
 
-    /** Worth one move from a node with a voter too many to a node with one too few, and no move that helps only one. */
-    private static final DoubleUnaryOperator PULL_OF_TOTALS = excess ->
-            WEAK_PULL.applyAsDouble(excess) + 0.75 * FULL_PRICE * (excess <= -ONE ? -1 : excess + 1 >= ONE ? 1 : 0);
-
     private final TableInfo table;
     private final List<ProjectedPartition> projections;
     private final PlanNodes nodes;
@@ -152,7 +148,12 @@ final class TableShares {
      * small tables these roundings add up: a new node might get nothing from a hundred tables with one partition.
      */
     List<List<Integer>> votersForTotals(double[] excess, NodeCosts costs) {
-        return voters(excess, PULL_OF_TOTALS, projected -> pricesNow(projected, projected.voters(), costs));
+        return voters(excess, TableShares::pullOfTotals, projected -> pricesNow(projected, projected.voters(), costs));
+    }
+
+    /** Worth one move from a node with a voter too many to a node with one too few, and no move that helps only one. */
+    private static double pullOfTotals(double excess) {
+        return WEAK_PULL.applyAsDouble(excess) + 0.75 * FULL_PRICE * (excess <= -ONE ? -1 : excess + 1 >= ONE ? 1 : 0);
     }
 
     static boolean areUneven(double[] excess) {

@@ -296,17 +296,18 @@ public final class BackupRepository implements Closeable {
     }
 
     /**
-     * Returns a manifest whose files have all data. That is the same manifest, unless it is one of the {@link ChainedManifests}.
+     * Returns a manifest whose files in the scope have all data. That is the same manifest, unless it is one of the {@link ChainedManifests}.
      *
      * @param untilMillis the time after which the changes of its chains are left out, in Unix milliseconds; empty for none
      * @throws Corrupt if a backup that it needs is missing, or lacks the state of that time
      */
-    public Manifest joined(Manifest backup, OptionalLong untilMillis) throws IOException {
+    public Manifest joined(Manifest backup, Manifest.Scope scope, OptionalLong untilMillis) throws IOException {
         if (backup.holdsAllData()) {
             return backup;
         }
         var chains = new ChainedManifests(
                 base -> ChecksummedJson.read(storage, manifestName(base), JsonNode.class, ChainedManifests::upgrade),
+                table -> scope.includes(table) && backup.scope().includes(table),
                 untilMillis.orElse(Long.MAX_VALUE));
         try {
             return ChecksummedJson.read(storage, manifestName(backup.number()), Manifest.class, chains::join);

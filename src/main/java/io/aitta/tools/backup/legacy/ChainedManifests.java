@@ -10,7 +10,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 
 /**
  * The incremental backups of releases 0.1.0 and 0.2.0. Such a backup has a manifest like a full one, but a partition's
@@ -68,12 +70,17 @@ public final class ChainedManifests {
     }
 
     private final Manifests location;
+    private final Predicate<String> isWanted;
     private final long untilMillis;
     private final Map<Integer, JsonNode> manifests = new HashMap<>();
 
-    /** @param untilMillis later changes are left out; in Unix milliseconds */
-    public ChainedManifests(Manifests location, long untilMillis) {
+    /**
+     * @param isWanted by name, the tables to join
+     * @param untilMillis later changes are left out; in Unix milliseconds
+     */
+    public ChainedManifests(Manifests location, Predicate<String> isWanted, long untilMillis) {
         this.location = location;
+        this.isWanted = isWanted;
         this.untilMillis = untilMillis;
     }
 
@@ -91,10 +98,13 @@ public final class ChainedManifests {
         bases.forEach(numbers::add);
     }
 
-    /** Upgrades a manifest, and gives each of its files the segments of its whole chain, with their {@code origin}. */
+    /** Upgrades a manifest, and gives each file of a wanted table the segments of its whole chain, with their {@code origin}. */
     public void join(ObjectNode manifest) throws IOException {
         upgrade(manifest);
-        for (JsonNode table : manifest.path("tables")) {
+        if (untilMillis != Long.MAX_VALUE) {
+            rejectDroppedTables(manifest);
+        }
+        for (JsonNode table : wantedTablesOf(manifest)) {
             for (ObjectNode file : objectsIn(table.path("files"))) {
                 ArrayNode segments = file.arrayNode();
                 long bytes = 0;
@@ -114,6 +124,41 @@ public final class ChainedManifests {
         }
     }
 
+    /** Such a table may still have existed at the wanted time, and no backup has its last changes. */
+    private void rejectDroppedTables(JsonNode manifest) throws IOException {
+        for (JsonNode base : manifest.path("bases")) {
+            for (JsonNode table : wantedTablesOf(read(base.asInt()))) {
+                if (sameTableIn(manifest, table).isEmpty()) {
+                    throw new BrokenChain("table '" + table.path("name").asText() + "' was dropped between backups "
+                            + base + " and " + manifest.path("number") + ", so its state at "
+                            + Instant.ofEpochMilli(untilMillis) + " is unknown (--table takes another table)");
+                }
+            }
+        }
+    }
+
+    private List<ObjectNode> wantedTablesOf(JsonNode manifest) {
+        return objectsIn(manifest.path("tables")).stream()
+                .filter(table -> isWanted.test(table.path("name").asText()))
+                .toList();
+    }
+
+    private static Optional<ObjectNode> sameTableIn(JsonNode manifest, JsonNode table) {
+        return objectsIn(manifest.path("tables")).stream()
+                .filter(other -> other.path("name").equals(table.path("name"))
+                        && other.path("epoch").equals(table.path("epoch")))
+                .findFirst();
+    }
+
+    private JsonNode read(int number) throws IOException {
+        JsonNode manifest = manifests.get(number);
+        if (manifest == null) {
+            manifest = location.read(number);
+            manifests.put(number, manifest);
+        }
+        return manifest;
+    }
+
     /** Returns the files in the order in which they are applied. The first has the rows. */
     private Iterable<Link> chainOf(JsonNode table, Link last) throws IOException {
         var chain = new ArrayDeque<>(List.of(last));
@@ -130,24 +175,14 @@ public final class ChainedManifests {
     }
 
     private Link baseOf(JsonNode table, Link link) throws IOException {
-        JsonNode manifest = manifests.get(link.base());
-        if (manifest == null) {
-            manifest = location.read(link.base());
-            manifests.put(link.base(), manifest);
-        }
-        for (JsonNode earlier : manifest.path("tables")) {
-            if (earlier.path("name").equals(table.path("name"))
-                    && earlier.path("epoch").equals(table.path("epoch"))) {
-                for (ObjectNode file : objectsIn(earlier.path("files"))) {
-                    Link base = Link.of(manifest, file);
-                    if (link.continues(base)) {
-                        return base;
-                    }
-                }
-            }
-        }
-        throw new BrokenChain(
-                describe(table, link) + " needs the data of backup " + link.base() + ", which was replaced");
+        JsonNode manifest = read(link.base());
+        return sameTableIn(manifest, table).stream()
+                .flatMap(earlier -> objectsIn(earlier.path("files")).stream())
+                .map(file -> Link.of(manifest, file))
+                .filter(link::continues)
+                .findFirst()
+                .orElseThrow(() -> new BrokenChain(
+                        describe(table, link) + " needs the data of backup " + link.base() + ", which was replaced"));
     }
 
     private static String describe(JsonNode table, Link link) {

@@ -91,12 +91,16 @@ public final class RestoreDrill {
                 }
             }
             // The full backup comes last, because its digests are the expected ones.
-            replay(repository.joined(full, OptionalLong.empty()));
+            replay(repository.joined(full, full.scope(), OptionalLong.empty()));
             if (base.isPresent()) {
                 var copies = catalog.tableCopies().stream()
                         .filter(copy -> copy.number() < full.number())
                         .toList();
-                rollForward(head.orElseThrow(), repository.joined(base.get(), OptionalLong.empty()), copies, full);
+                rollForward(
+                        head.orElseThrow(),
+                        repository.joined(base.get(), base.get().scope(), OptionalLong.empty()),
+                        copies,
+                        full);
             } else {
                 skipped.add("no changes are replayed, because no log leads from an earlier full backup to backup "
                         + full.number() + "; " + ADVICE);

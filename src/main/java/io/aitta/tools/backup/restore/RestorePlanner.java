@@ -328,7 +328,8 @@ final class RestorePlanner implements Closeable {
         var forks = new ArrayList<String>();
         for (Manifest base : Lists.reverse(bases)) {
             try {
-                Plan plan = rollForward(head, repository.joined(base, OptionalLong.empty()), copies, end, checkEarly);
+                Plan plan = rollForward(
+                        head, repository.joined(base, options.scope(), OptionalLong.empty()), copies, end, checkEarly);
                 forks.forEach(fork -> warnings.accept(fork + "; backup " + base.number() + " is used instead"));
                 return plan;
             } catch (BackupException.Forked fork) {
@@ -378,7 +379,7 @@ final class RestorePlanner implements Closeable {
 
     /** Restores a full backup without the log. */
     private Plan alone(Manifest stored) throws IOException {
-        Manifest backup = repository.joined(stored, options.untilMillis());
+        Manifest backup = repository.joined(stored, options.scope(), options.untilMillis());
         rejectIfPartial(backup);
         var tables = new ArrayList<TablePlan>();
         for (TableBackup table : tablesOf(backup)) {

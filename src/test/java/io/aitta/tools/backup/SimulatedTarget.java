@@ -47,7 +47,7 @@ final class SimulatedTarget implements RestoreTarget, LoadTarget {
     /** The number of keys that were sent. */
     long writes;
 
-    int clusterVersion = 5;
+    int clusterVersion = 6;
 
     /** Is called before and after a request begins, fills or finishes a load. It may throw. */
     Consumer<Object> step = request -> {};

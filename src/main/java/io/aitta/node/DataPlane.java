@@ -78,9 +78,8 @@ public record DataPlane(
                 new ReplicaWiring.Peers(health, requests, raft, snapshots),
                 services.observers());
         startBackgroundTasks(environment, options, router);
-        var entities = services.entities().apply(new LogWiring(wiring, router, pubSub.committed()));
-        var host =
-                NodeSystem.spawn(system, new HostWiring(wiring).host(environment.entities(), entities), "replica-host");
+        var logs = services.logs().apply(new LogWiring(wiring, router, pubSub.committed()));
+        var host = NodeSystem.spawn(system, new HostWiring(wiring).host(environment.entities(), logs), "replica-host");
         return new DataPlane(router, calls, pubSub, bulkReads, wiring, host);
     }
 

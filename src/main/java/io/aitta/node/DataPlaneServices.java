@@ -3,8 +3,8 @@ package io.aitta.node;
 import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.LogWiring;
+import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaWiring;
-import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.requests.Placements;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 /**
  * What the data plane uses of the node's other parts.
  *
- * @param entities {@code HostWiring::entities}, unless a test plants bugs in the replicas
+ * @param logs returns its argument, unless a test plants bugs in the replicas
  * @param onLaneBug is told each bug that a lane has logged and survived
  */
 public record DataPlaneServices(
@@ -21,5 +21,5 @@ public record DataPlaneServices(
         Supplier<ClusterFacts> cluster,
         BulkReader searches,
         ReplicaWiring.Observers observers,
-        Function<LogWiring, ReplicaHost.EntityFactory> entities,
+        Function<LogWiring, Replica.LogFactory> logs,
         Consumer<RuntimeException> onLaneBug) {}

@@ -10,7 +10,6 @@ import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaWiring;
-import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.DataDirectory;
@@ -115,12 +114,7 @@ final class Node implements AutoCloseable {
                         orchestrator.thenAccept(client -> client.reportPrimary(partition, term, base.self())),
                 base.metrics().replicas());
         var services = new DataPlaneServices(
-                link.placements(),
-                cluster,
-                startSearch(base, link.system()),
-                observers,
-                HostWiring::entities,
-                bug -> {});
+                link.placements(), cluster, startSearch(base, link.system()), observers, logs -> logs, bug -> {});
         base.lifecycle().endDespiteStuckReplica(base.resources().stalls()::fault);
         var data =
                 DataPlane.start(environment(base, link, disk), base.sections().dataPlane(), services);

@@ -19,7 +19,7 @@ import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaWiring;
 import io.aitta.partition.replica.cold.ColdReads;
-import io.aitta.partition.replica.host.HostWiring;
+import io.aitta.partition.replica.host.ReplicaActors;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.resources.RoleLog;
 import io.aitta.partition.replica.retention.BinlogRetention;
@@ -54,11 +54,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
-import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
-import org.apache.pekko.actor.typed.Props;
-import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.helpers.NOPLogger;
 
@@ -154,7 +152,7 @@ final class ScratchNode {
                 () -> ClusterFacts.UNKNOWN,
                 BulkReader.NONE,
                 new ReplicaWiring.Observers((partition, term) -> {}, metrics.replicas()),
-                HostWiring::entities,
+                logs -> logs,
                 bug -> {});
         var data = DataPlane.start(environment(view, monitor), sections.dataPlane(), services);
         data.review();
@@ -224,29 +222,26 @@ final class ScratchNode {
     /** Takes the place of Cluster Sharding. No replica of a scratch cluster moves, so none is started a second time. */
     private static final class LocalEntities implements ReplicaHost.Entities {
         private final ActorSystem<Void> system;
-        private final CompletableFuture<ReplicaHost.EntityFactory> factory = new CompletableFuture<>();
-        private final Map<PartitionId, ActorRef<Replica.Command>> actors = new ConcurrentHashMap<>();
+        private final CompletableFuture<ReplicaActors> factory = new CompletableFuture<>();
+        private final Map<PartitionId, ActorRef> actors = new ConcurrentHashMap<>();
 
         LocalEntities(ActorSystem<Void> system) {
             this.system = system;
         }
 
         @Override
-        public void start(ReplicaHost.EntityFactory given) {
+        public void start(ReplicaActors given) {
             factory.complete(given);
         }
 
         @Override
         public void tell(PartitionId partition, Replica.Command message) {
             factory.thenAccept(given -> actors.computeIfAbsent(partition, first -> spawn(given, partition))
-                    .tell(message));
+                    .tell(message, ActorRef.noSender()));
         }
 
-        private ActorRef<Replica.Command> spawn(ReplicaHost.EntityFactory given, PartitionId partition) {
-            return Adapter.spawnAnonymous(
-                    system.classicSystem(),
-                    given.create(partition, actor -> actor.tell(Replica.Signal.STOP)),
-                    Props.empty().withDispatcherFromConfig(Replica.DISPATCHER));
+        private ActorRef spawn(ReplicaActors given, PartitionId partition) {
+            return system.classicSystem().actorOf(given.props(() -> {}), given.nameOf(partition));
         }
     }
 

@@ -8,7 +8,7 @@ public sealed interface Effect {
     record Apply(LogIndex from, LogIndex to) implements Effect {}
 
     /**
-     * The proposal or membership change of this step was appended to the log at {@code index}. The entry might never
+     * The oldest proposal or membership change that had no result yet is durable in the log at {@code index}. The entry might never
      * commit, so on {@link Apply}, check that the entry at this index still has {@code term}.
      */
     record Accepted(LogIndex index, Term term) implements Effect {}

@@ -144,7 +144,7 @@ final class Election {
             granted = false;
             if (awaitedVoters.contains(from)) {
                 // The rival may have started after this replica's pre-vote was sent.
-                ready.early().add(new Ready.Outgoing(from, ownPreVote()));
+                ready.messages().add(new Ready.Outgoing(from, ownPreVote()));
             }
         }
         if (granted) {
@@ -358,7 +358,7 @@ final class Election {
                 }
             } else if (voteRequest != null) {
                 backOff(now);
-                requestVotes(voteRequest, ready.early());
+                requestVotes(voteRequest, ready.messages());
             } else {
                 startPreVote(ready, now);
             }
@@ -383,7 +383,7 @@ final class Election {
         membership.voters().stream()
                 .filter(voter -> !voter.equals(self) && !raft.unreachable.contains(voter))
                 .forEach(awaitedVoters::add);
-        requestVotes(ownPreVote(), ready.early());
+        requestVotes(ownPreVote(), ready.messages());
     }
 
     private PeerMessage.PreVote ownPreVote() {
@@ -471,7 +471,7 @@ final class Election {
         } else if (reply.granted() && reply.term().equals(state.term())) {
             votes.add(from);
             if (hasMajority()) {
-                raft.becomePrimary(state.term(), ready.early(), ready, now);
+                raft.becomePrimary(state.term(), ready.messages(), ready, now);
             }
         }
     }

@@ -40,8 +40,11 @@ public sealed interface Input {
      */
     record Forked(boolean isFavorite) implements Input {}
 
-    /** Appends a batch to the log. The same step yields {@link Effect.Accepted} or {@link Effect.Declined}. */
+    /** Appends a batch to the log. It yields {@link Effect.Declined} at once, or {@link Effect.Accepted} when it is durable. */
     record Propose(byte[] batch) implements Input {}
+
+    /** The events of one more step are durable: those of the oldest step for which this input has not come yet. */
+    record Durable() implements Input {}
 
     record Receive(NodeId from, PeerMessage message) implements Input {}
 
@@ -77,7 +80,7 @@ public sealed interface Input {
      */
     record TransferPrimary(Optional<NodeId> target) implements Input {}
 
-    /** Proposes a membership change. The same step yields {@link Effect.Accepted} or {@link Effect.Declined}. */
+    /** Proposes a membership change, with the same results as {@link Propose}. */
     record ChangeMembership(Change change) implements Input {}
 
     /**

@@ -136,7 +136,7 @@ final class PrimaryRole {
                 // has proposed.
                 peers.values().stream()
                         .filter(peer -> !changed.contains(peer.node) && isReplicating(peer))
-                        .forEach(peer -> sendEmptyAppend(peer, ready.early(), now));
+                        .forEach(peer -> sendEmptyAppend(peer, ready.messages(), now));
                 peers.keySet().removeIf(peer -> !changed.contains(peer));
                 accept(new Command.ChangeMembership(changed), ready, now);
             }
@@ -209,7 +209,7 @@ final class PrimaryRole {
     }
 
     private void accept(Command command, Ready ready, long now) {
-        var index = append(command, ready.early(), ready, now);
+        var index = append(command, ready.messages(), ready, now);
         ready.effects().add(0, new Effect.Accepted(index, term));
     }
 
@@ -234,7 +234,7 @@ final class PrimaryRole {
         }
         advanceCommit(ready, now);
         for (var peer : peers.values()) {
-            replicateTo(peer, List.of(), ready.late(), ready, now);
+            replicateTo(peer, List.of(), ready.messages(), ready, now);
         }
         tryTransfer(ready, now);
     }
@@ -351,9 +351,9 @@ final class PrimaryRole {
                 && peer.next.isAfter(log.base())
                 && read.entries().stream().allMatch(this::isInLog);
         if (fits) {
-            send(peer, peer.next.plus(-1), List.copyOf(read.entries()), ready.early(), now);
+            send(peer, peer.next.plus(-1), List.copyOf(read.entries()), ready.messages(), now);
             // Read the next entries while the peer writes these.
-            replicateTo(peer, List.of(), ready.early(), ready, now);
+            replicateTo(peer, List.of(), ready.messages(), ready, now);
         }
     }
 
@@ -378,8 +378,8 @@ final class PrimaryRole {
         var peer = peers.get(node);
         if (peer != null) {
             peer.onReconnected();
-            sendEmptyAppend(peer, ready.early(), now);
-            replicateTo(peer, List.of(), ready.early(), ready, now);
+            sendEmptyAppend(peer, ready.messages(), now);
+            replicateTo(peer, List.of(), ready.messages(), ready, now);
         }
     }
 
@@ -418,13 +418,13 @@ final class PrimaryRole {
             }
             peer.needsSnapshot = true;
             if (peer.mode != Progress.Mode.SNAPSHOT) {
-                offerSnapshot(peer, ready.early(), now);
+                offerSnapshot(peer, ready.messages(), now);
             }
         } else if (peer.mode != Progress.Mode.SNAPSHOT) {
             peer.rejected(LogIndex.min(reply.index(), log.lastIndex()));
         }
         advanceCommit(ready, now);
-        replicateTo(peer, List.of(), ready.early(), ready, now);
+        replicateTo(peer, List.of(), ready.messages(), ready, now);
         if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading && !keepsTimeout) {
             boolean waiting = log.lastIndex().isAfter(peer.match)
                     || raft.commit().isAfter(peer.commitKnown)
@@ -448,8 +448,8 @@ final class PrimaryRole {
     }
 
     private void advanceCommit(Ready ready, long now) {
-        long last = log.lastIndex().value();
-        var agreed = new LogIndex(Math.min(last, reachedByQuorum(peer -> peer.match.value(), last, 0)));
+        long durable = raft.pending.durableIndex().value();
+        var agreed = new LogIndex(Math.min(durable, reachedByQuorum(peer -> peer.match.value(), durable, 0)));
         if (agreed.isAfter(raft.commit()) && raft.rules.mayCommitByCount(log.termAt(agreed), term)) {
             raft.commitTo(agreed, ready);
             commitNoticeAt = Math.min(commitNoticeAt, now + config.commitNoticeNanos());
@@ -505,7 +505,7 @@ final class PrimaryRole {
             for (var peer : peers.values()) {
                 if (!raft.unreachable.contains(peer.node)
                         && raft.state.membership().isVoter(peer.node)) {
-                    sendEmptyAppend(peer, ready.early(), now);
+                    sendEmptyAppend(peer, ready.messages(), now);
                 }
             }
         }
@@ -541,7 +541,7 @@ final class PrimaryRole {
         } else {
             transferTarget = target;
             transferDeadline = now + config.transferNanos();
-            replicateTo(progressOf(target.get()), List.of(), ready.early(), ready, now);
+            replicateTo(progressOf(target.get()), List.of(), ready.messages(), ready, now);
             tryTransfer(ready, now);
         }
     }
@@ -557,7 +557,7 @@ final class PrimaryRole {
     }
 
     private void tryTransfer(Ready ready, long now) {
-        if (isTransferring() && !transferSent && isServing() && ready.events().isEmpty()) {
+        if (isTransferring() && !transferSent && isServing() && ready.events().isEmpty() && raft.pending.isEmpty()) {
             var target = transferTarget.get();
             // TransferNow ends the term, so the target must be known to have its data. In a group of two, a target
             // without data could neither take over nor vote in the next term.
@@ -612,13 +612,13 @@ final class PrimaryRole {
             }
             if (due >= peer.retryAt) {
                 peer.retry();
-                replicateTo(peer, List.of(), ready.early(), ready, now);
+                replicateTo(peer, List.of(), ready.messages(), ready, now);
                 if (peer.retryAt == NEVER && raft.commit().isAfter(peer.commitKnown)) {
-                    sendEmptyAppend(peer, ready.early(), now);
+                    sendEmptyAppend(peer, ready.messages(), now);
                 }
             }
             if (notice && peer.needsCommitIndex(raft.commit())) {
-                sendEmptyAppend(peer, ready.early(), now);
+                sendEmptyAppend(peer, ready.messages(), now);
             }
         }
         return false;

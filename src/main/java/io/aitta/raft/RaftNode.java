@@ -44,6 +44,8 @@ public final class RaftNode {
     /** Peers that are unreachable according to the failure detector. */
     final Set<NodeId> unreachable = new HashSet<>();
 
+    final PendingSteps pending;
+
     private final Election election;
     private final EntryReceiver entries;
     private final SnapshotReceiver snapshots;
@@ -61,7 +63,7 @@ public final class RaftNode {
     private boolean isPrimarySuspected;
     /**
      * The commit index: entries up to it were handed to the actor by {@link Effect.Apply}. It never exceeds the last
-     * index of the log. It only decreases with a snapshot that replaces an untrusted log
+     * durable index of the log. It only decreases with a snapshot that replaces an untrusted log
      * ({@link SnapshotReceiver#isLogUntrusted}).
      */
     private LogIndex commit = LogIndex.ZERO;
@@ -77,7 +79,6 @@ public final class RaftNode {
     /** Why this replica campaigns, or would campaign. Used only for {@link RoleChange}. */
     private Cause campaignCause = Reason.STARTED.cause();
 
-    private boolean persisting;
     /** See {@link Input.StoreFlushed#snapshotTo}. Never after the checkpoint. */
     private LogIndex snapshotTo = LogIndex.ZERO;
     /**
@@ -94,6 +95,7 @@ public final class RaftNode {
         this.state = state;
         this.rules = rules;
         this.earlierCheckpoint = state.checkpoint();
+        this.pending = new PendingSteps(state, rules);
         this.snapshots = new SnapshotReceiver(state, jitter);
         this.entries = new EntryReceiver(this, snapshots);
         this.election = new Election(this, jitter);
@@ -136,17 +138,33 @@ public final class RaftNode {
         }
         state.voteLost().filter(lost -> !lost.hasSnapshot()).ifPresent(lost -> snapshots.request(lost, ready));
         election.schedule(nowNanos, membership);
-        persisting = !ready.events().isEmpty();
+        pending.withholdFrom(ready);
         return ready;
+    }
+
+    /**
+     * Whether inputs other than {@link Input.Durable} must wait for the disk: see {@link PendingSteps}. Until then,
+     * {@link #status} may show a term or a membership that is not durable.
+     */
+    public boolean isBlocked() {
+        return pending.hasBarrier() || pending.isFull();
+    }
+
+    /** Whether {@link #decide} takes this input now. If not, it does after further {@link Input.Durable}s. */
+    public boolean mayDecide(Input input) {
+        boolean needsDurableLog = input instanceof Input.SnapshotReady || input instanceof Input.Committed;
+        return input instanceof Input.Durable || (needsDurableLog ? pending.isEmpty() : !isBlocked());
     }
 
     /** Advances the state machine by one input. {@code nowNanos} must come from a monotonic clock. */
     public Ready decide(Input input, long nowNanos) {
-        Invariant.check(!persisting, "input %s while events are being persisted", input);
+        Invariant.check(mayDecide(input), "input %s while events are being persisted", input);
         applied = commit;
-        var ready = new Ready();
+        var ready = input instanceof Input.Durable ? pending.release() : new Ready();
         if (input instanceof Input.Receive receive) {
             receive(receive.from(), receive.message(), ready, nowNanos);
+        } else if (input instanceof Input.Durable) {
+            onDurable(ready, nowNanos);
         } else if (input instanceof Input.Propose propose) {
             if (requirePrimary(ready)) {
                 primary().propose(propose.batch(), ready, nowNanos);
@@ -190,26 +208,22 @@ public final class RaftNode {
         } else {
             Invariant.checkKind(input, input instanceof Input.SnapshotFailed);
         }
-        persisting = !ready.events().isEmpty();
+        pending.withholdFrom(ready);
         return ready;
     }
 
-    /**
-     * Must be called when the events of a step are durable and were applied by {@link PersistentState#evolve}. The
-     * returned step never has events.
-     */
-    public Ready persisted(long nowNanos) {
-        persisting = false;
-        var ready = new Ready();
-        applied = commit;
+    private void onDurable(Ready ready, long now) {
+        if (pending.hasBarrier()) {
+            // The state has the barrier's events already. The barrier's own Durable does the work for both steps.
+            return;
+        }
         if (primary != null) {
-            primary.onDurable(ready, nowNanos);
+            primary.onDurable(ready, now);
         } else {
-            election.onDurable(nowNanos);
+            election.onDurable(now);
             commitAnnounced(ready);
         }
-        Invariant.check(ready.events().isEmpty(), "events %s from persisted", ready.events());
-        return ready;
+        Invariant.check(ready.events().isEmpty(), "events %s because others are durable", ready.events());
     }
 
     /**
@@ -217,7 +231,7 @@ public final class RaftNode {
      * this between steps, when every {@link Effect.Apply} so far has been carried out.
      */
     public void evictApplied() {
-        Invariant.check(!persisting, "eviction up to %s while events are being persisted", commit);
+        Invariant.check(!pending.hasBarrier(), "eviction up to %s while events are being persisted", commit);
         state.log().evict(commit);
     }
 
@@ -394,7 +408,7 @@ public final class RaftNode {
     }
 
     private void commitAnnounced(Ready ready) {
-        var to = LogIndex.min(announcedCommit, state.log().lastIndex());
+        var to = LogIndex.min(announcedCommit, pending.durableIndex());
         if (to.isAfter(commit)) {
             commitTo(to, ready);
         }

@@ -8,19 +8,18 @@ import java.util.List;
  * The work that the core requests after one input, in this order:
  *
  * <ol>
- *   <li>Carry out {@link #before}, and send {@link #early}.
- *   <li>Persist {@link #events} atomically, and apply them with {@link PersistentState#evolve}.
- *   <li>Send {@link #late}, and carry out {@link #effects}.
+ *   <li>Carry out {@link #before}, and send {@link #messages}.
+ *   <li>Apply {@link #events} with {@link PersistentState#evolve}, and begin to persist them atomically, behind all earlier
+ *       events. When they are durable, the core must get an {@link Input.Durable}.
+ *   <li>Carry out {@link #effects}. A step with events has none: they come with its {@link Input.Durable}.
  * </ol>
- *
- * <p>If there were events, {@link RaftNode#persisted} follows. The core takes no other input before that.
  */
 public final class Ready {
     /** A message for a peer. */
     public record Outgoing(NodeId to, PeerMessage message) {}
 
     private final List<Effect> before = new ArrayList<>(0);
-    private final List<Outgoing> early = new ArrayList<>(0);
+    private final List<Outgoing> messages = new ArrayList<>(0);
     private final List<BinlogEvent> events = new ArrayList<>(0);
     private final List<Outgoing> late = new ArrayList<>(0);
     private final List<Effect> effects = new ArrayList<>(0);
@@ -30,16 +29,17 @@ public final class Ready {
         return before;
     }
 
-    /** Messages that may be sent before the events are durable, because they promise nothing that depends on them. */
-    public List<Outgoing> early() {
-        return early;
+    /** The messages to send now. They promise nothing that is not durable. */
+    public List<Outgoing> messages() {
+        return messages;
     }
 
     public List<BinlogEvent> events() {
         return events;
     }
 
-    public List<Outgoing> late() {
+    /** The messages that {@link PendingSteps} withholds until all events so far are durable. */
+    List<Outgoing> late() {
         return late;
     }
 
@@ -56,13 +56,23 @@ public final class Ready {
         late.add(new Outgoing(to, message));
     }
 
+    /** Moves the effects and the role changes into a new step. */
+    Ready takeEffects() {
+        var taken = new Ready();
+        taken.effects.addAll(effects);
+        effects.clear();
+        taken.roleChanges.addAll(roleChanges);
+        roleChanges.clear();
+        return taken;
+    }
+
     void decline(Effect.Reason reason, String message) {
         effects.add(new Effect.Declined(reason, message));
     }
 
     @Override
     public String toString() {
-        return "Ready[before=" + before + ", early=" + early + ", events=" + events + ", late=" + late + ", effects="
-                + effects + "]";
+        return "Ready[before=" + before + ", messages=" + messages + ", events=" + events + ", effects=" + effects
+                + "]";
     }
 }

@@ -97,6 +97,19 @@ public class SafetyRules {
         return entryTerm.equals(primaryTerm);
     }
 
+    /** Raft 3.8: a vote or an acknowledgement is sent only after the state that it rests on is durable. */
+    protected boolean waitsForDisk(PeerMessage promise) {
+        return true;
+    }
+
+    /**
+     * Raft 10.2.1: a primary may send an entry while it writes the entry, but counts its own copy only when that is
+     * durable. No replica applies an entry before then either, or its store could get ahead of its binlog.
+     */
+    protected LogIndex lastCommittable(LogIndex durable, LogIndex last) {
+        return durable;
+    }
+
     /** The quorum size. */
     protected int quorum(Membership membership) {
         return membership.majority();

@@ -11,6 +11,8 @@
  *   <li><b>Leases.</b> With each acknowledgement, a voter promises the primary not to vote for another candidate until
  *       the lease expires ({@code SafetyRules.promiseBinds}). After a restart, a voter assumes that it has promised. If
  *       the machine was suspended, the lease is invalid.
+ *   <li><b>Entries are written asynchronously.</b> While its log is being extended, a replica handles further messages.
+ *       It commits, acknowledges and votes only as far as its disk has come ({@code PendingSteps}).
  *   <li><b>Late votes count.</b> A candidate whose timeout expires asks again in the same term, so overload does not
  *       make elections fail ({@code Election}). A node runs only a few elections at a time ({@code ElectionQueue}).
  *   <li><b>Primary transfer.</b> The primary stops accepting writes, lets the target catch up, and releases its lease.

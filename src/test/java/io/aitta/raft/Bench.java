@@ -26,6 +26,8 @@ final class Bench {
 
     /** How long each write to the disk takes. */
     long fsyncMillis;
+    /** Whether the test itself says when events are durable. */
+    boolean isDiskHeld;
 
     RaftNode raft;
     PersistentState state = new PersistentState();
@@ -178,10 +180,9 @@ final class Bench {
     private void carryOut(Ready ready) {
         effects.addAll(ready.before());
         roleChanges.addAll(ready.roleChanges());
-        sent.addAll(ready.early());
+        sent.addAll(ready.messages());
         ready.events().forEach(state::evolve);
         persisted.addAll(ready.events());
-        sent.addAll(ready.late());
         for (var effect : ready.effects()) {
             effects.add(effect);
             if (effect instanceof Effect.Apply apply) {
@@ -190,9 +191,9 @@ final class Bench {
                 }
             }
         }
-        if (!ready.events().isEmpty()) {
+        if (!ready.events().isEmpty() && !isDiskHeld) {
             pass(fsyncMillis);
-            carryOut(raft.persisted(now()));
+            tell(new Input.Durable());
         }
     }
 

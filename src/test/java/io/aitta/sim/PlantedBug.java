@@ -96,9 +96,27 @@ enum PlantedBug {
         }
     }),
 
+    ACKNOWLEDGE_BEFORE_PERSIST(new Rules0() {
+        @Override
+        protected boolean waitsForDisk(PeerMessage promise) {
+            return !(promise instanceof PeerMessage.AppendReply);
+        }
+    }),
+    VOTE_BEFORE_PERSIST(new Rules0() {
+        @Override
+        protected boolean waitsForDisk(PeerMessage promise) {
+            return !(promise instanceof PeerMessage.VoteReply);
+        }
+    }),
+    COMMIT_BEFORE_PERSIST(new Rules0() {
+        @Override
+        protected LogIndex lastCommittable(LogIndex durable, LogIndex last) {
+            return last;
+        }
+    }),
+
     // ---- in the shell around the core ----
     FOUND_AGAIN_WITHOUT_DATA,
-    ACKNOWLEDGE_BEFORE_PERSIST,
     FORGET_THE_VOTE_AT_RESTART,
     FORGET_THE_TERM_AT_RESTART,
     FORGET_THE_PROMISE_AT_RESTART,
@@ -121,6 +139,10 @@ enum PlantedBug {
 
     PlantedBug(SafetyRules rules) {
         this.rules = rules;
+    }
+
+    boolean isInShell() {
+        return this != NONE && rules == SafetyRules.RAFT;
     }
 
     SafetyRules rules() {

@@ -134,9 +134,9 @@ final class SimMember {
                 snapshot = null;
             }
         }
-        step.early().forEach(this::send);
+        step.messages().forEach(this::send);
+        step.effects().forEach(this::carryOut);
         if (step.events().isEmpty()) {
-            speak(step);
             return;
         }
         persisting = true;
@@ -146,16 +146,9 @@ final class SimMember {
                 durable.evolve(event);
                 group.safety.evolved(event, durable.log());
             }
-            speak(step);
-            carryOut(core.persisted(world.now()));
-            settle();
+            decide(new Input.Durable());
             drain();
         });
-    }
-
-    private void speak(Ready step) {
-        step.late().forEach(this::send);
-        step.effects().forEach(this::carryOut);
     }
 
     private void send(Ready.Outgoing out) {
@@ -269,8 +262,7 @@ final class SimMember {
             }
             Membership before = membership();
             Ready step = core.decide(input, world.now());
-            boolean isBegun = step.effects().stream().anyMatch(Effect.Accepted.class::isInstance);
-            if (isBegun) {
+            if (!step.events().isEmpty()) {
                 world.checks.begun(command, before, this);
             }
             carryOut(step);

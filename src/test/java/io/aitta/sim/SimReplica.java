@@ -22,9 +22,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * A replica's process, which runs the replication core as the core requires: it handles one input at a time, and events
- * are durable before any message or effect that depends on them. The binlog and the part of the store that was synced
- * survive a crash.
+ * A replica's process, which runs the replication core as the core requires. Its journal completes writes late, in order and
+ * several at a time, or fails. The binlog and the part of the store that was synced survive a crash.
  *
  * <pre>
  *   DOWN --start--> RUNNING --pause--> PAUSED --resume--> RUNNING;  any --crash--> DOWN;  any --leave--> GONE;
@@ -49,6 +48,8 @@ final class SimReplica {
 
     /** An input, and the client's write that waits for its result, or null. */
     private record Queued(Input input, Requests.Write write) {}
+
+    private record Unwritten(List<BinlogEvent> events, Requests.Write write) {}
 
     /** @param term the term in which the entry got its index */
     private record Proposed(Term term, Requests.Write write) {}
@@ -85,8 +86,12 @@ final class SimReplica {
     private final ArrayDeque<Queued> inbox = new ArrayDeque<>();
     /** Actions that became due while the process was paused. */
     private final ArrayDeque<Runnable> frozen = new ArrayDeque<>();
-    /** The step whose events are being written to disk. */
-    private Ready persisting;
+    /** The steps whose events are not on disk yet, the oldest first. */
+    private final ArrayDeque<Unwritten> persisting = new ArrayDeque<>();
+
+    private boolean isWriting;
+    /** The state that the events on disk give, as far as the core has been told of them. */
+    private PersistentState onDisk = new PersistentState();
 
     private long lastInputAt;
     private long wakeScheduledFor;
@@ -143,6 +148,7 @@ final class SimReplica {
                 world.random.nextLong(-1L << 40, 1L << 40),
                 world.random.nextLong(-Plan.MAX_DRIFT_PPM, Plan.MAX_DRIFT_PPM + 1));
         durable = recovered();
+        onDisk = binlog.replayAll();
         core = new RaftNode(world.plan.configOf(world.random), id, durable, world.random::nextLong, world.bug.rules());
         long startAt = now();
         if (world.bug == PlantedBug.FORGET_THE_PROMISE_AT_RESTART) {
@@ -184,7 +190,7 @@ final class SimReplica {
                 log.memberships());
     }
 
-    /** Kills the process. Of the events that were being persisted, either all or none are on disk. */
+    /** Kills the process. Of the steps that were being persisted, any prefix is on disk. */
     void crash(boolean loseUnforced) {
         if (life != Life.RUNNING && life != Life.PAUSED) {
             return;
@@ -192,10 +198,12 @@ final class SimReplica {
         world.trace("%s crashes", id);
         life = Life.DOWN;
         incarnation++;
-        if (persisting != null && world.random.nextBoolean()) {
-            binlog.append(persisting.events());
+        while (!persisting.isEmpty() && world.random.nextBoolean()) {
+            binlog.append(persisting.poll().events());
         }
-        persisting = null;
+        persisting.clear();
+        isWriting = false;
+        durable = binlog.replayAll();
         inbox.clear();
         frozen.clear();
         proposals.clear();
@@ -213,7 +221,7 @@ final class SimReplica {
 
     /** Stops the process. A primary first tells the other members that it resigns. */
     void resign() {
-        if (life == Life.RUNNING && isPrimary() && persisting == null) {
+        if (life == Life.RUNNING && isPrimary() && !core.isBlocked()) {
             var resigned = new PeerMessage.Resigned(durable.term());
             durable.membership().all().stream().filter(node -> !node.equals(id)).forEach(node -> send(node, resigned));
         }
@@ -322,7 +330,7 @@ final class SimReplica {
     }
 
     private void drain() {
-        while (life == Life.RUNNING && persisting == null && !inbox.isEmpty()) {
+        while (life == Life.RUNNING && !inbox.isEmpty() && core.mayDecide(inbox.peek().input)) {
             var next = inbox.poll();
             if (next.input instanceof Input.SnapshotReady ready && !isStaged(ready)) {
                 continue;
@@ -338,19 +346,25 @@ final class SimReplica {
         for (var effect : step.before()) {
             install((Effect.InstallSnapshot) effect);
         }
-        step.early().forEach(out -> send(out.to(), out.message()));
-        if (world.bug == PlantedBug.ACKNOWLEDGE_BEFORE_PERSIST) {
-            step.late().forEach(out -> send(out.to(), out.message()));
+        step.messages().forEach(out -> send(out.to(), out.message()));
+        for (var event : step.events()) {
+            durable.evolve(event);
+            world.safety.evolved(event, durable.log());
         }
-        if (step.events().isEmpty()) {
-            speak(step, write);
-        } else {
-            persist(step, write);
+        if (!step.events().isEmpty()) {
+            persisting.add(new Unwritten(step.events(), write));
+            writeToDisk();
         }
+        step.effects().forEach(effect -> carryOut(effect, write));
     }
 
-    private void persist(Ready step, Requests.Write write) {
-        persisting = step;
+    /** Writes all steps that wait, unless a write is in progress. */
+    private void writeToDisk() {
+        if (isWriting || persisting.isEmpty()) {
+            return;
+        }
+        isWriting = true;
+        int steps = persisting.size();
         boolean fails = world.troubled() && world.random.nextDouble() < world.plan.persistFailure;
         boolean isSlow = !world.isCalm() && world.random.nextInt(8) == 0;
         long most = isSlow ? world.plan.maxPersistNanos : Plan.MS;
@@ -359,21 +373,23 @@ final class SimReplica {
                 world.trace("%s cannot persist", id);
                 crash(false);
                 world.restartLater(this);
-            } else {
-                persisted(step, write);
-                settle();
-                drain();
+                return;
             }
+            for (int i = 0; i < steps && life == Life.RUNNING; i++) {
+                persisted(persisting.poll());
+            }
+            isWriting = false;
+            writeToDisk();
+            settle();
+            drain();
         });
     }
 
-    private void persisted(Ready step, Requests.Write write) {
-        persisting = null;
+    private void persisted(Unwritten step) {
         binlog.append(step.events());
         for (var event : step.events()) {
             world.trace("%s persisted %s", id, event);
-            durable.evolve(event);
-            world.safety.evolved(event, durable.log());
+            onDisk.evolve(event);
             if (event instanceof BinlogEvent.Appended appended && world.bug == PlantedBug.APPLY_BEFORE_COMMIT) {
                 appended.entries().stream()
                         .filter(entry -> entry.index().equals(store.applied().next()))
@@ -382,10 +398,9 @@ final class SimReplica {
         }
         boolean checkpoint = step.events().stream().anyMatch(event -> event instanceof BinlogEvent.CheckpointTaken);
         if (checkpoint && world.random.nextBoolean()) {
-            binlog.keep(durable);
+            binlog.keep(onDisk);
         }
-        speak(step, write);
-        carryOut(core.persisted(now()), null);
+        carryOut(core.decide(new Input.Durable(), now()), step.write());
         boolean ballot = step.events().stream().anyMatch(event -> event instanceof BinlogEvent.BallotCast);
         if (ballot && world.troubled() && world.random.nextDouble() < world.plan.crashAfterBallot) {
             crash(true);
@@ -393,11 +408,15 @@ final class SimReplica {
         }
     }
 
-    private void speak(Ready step, Requests.Write write) {
-        if (world.bug != PlantedBug.ACKNOWLEDGE_BEFORE_PERSIST) {
-            step.late().forEach(out -> send(out.to(), out.message()));
+    /** Whether the disk has what a message promises. A crash right after the message would otherwise break the promise. */
+    private boolean isOnDisk(NodeId to, PeerMessage message) {
+        if (message instanceof PeerMessage.AppendReply reply && reply.accepted()) {
+            return !reply.index().isAfter(onDisk.log().lastIndex());
         }
-        step.effects().forEach(effect -> carryOut(effect, write));
+        if (message instanceof PeerMessage.VoteReply reply && reply.granted()) {
+            return onDisk.term().equals(reply.term()) && onDisk.votedFor().equals(Optional.of(to));
+        }
+        return !(message instanceof PeerMessage.RequestVote) || onDisk.term().equals(message.term());
     }
 
     private void send(NodeId to, PeerMessage message) {
@@ -405,6 +424,10 @@ final class SimReplica {
             // The receiver could show a watcher a change that a later strong read here does not see.
             throw new AssertionError(
                     id + " announces the commit of " + append.commitIndex() + " before it has applied it");
+        }
+        // A planted bug in the shell must be found by its consequences.
+        if (!world.bug.isInShell() && !isOnDisk(to, message)) {
+            throw new AssertionError(id + " sends " + message + " before that is durable");
         }
         world.safety.sent(id, to, message);
         world.network.send(id, to, message);
@@ -414,7 +437,7 @@ final class SimReplica {
      * Called after each step. Checks the rules for a primary, schedules the next wake-up, and continues waiting reads.
      */
     private void settle() {
-        if (life != Life.RUNNING || persisting != null) {
+        if (life != Life.RUNNING || core.isBlocked()) {
             return;
         }
         core.evictApplied();
@@ -455,6 +478,9 @@ final class SimReplica {
             world.onCommit(this);
             for (var i = apply.from(); !i.isAfter(apply.to()); i = i.next()) {
                 var entry = durable.log().entry(i);
+                if (i.isAfter(onDisk.log().lastIndex())) {
+                    throw new AssertionError(id + " applies " + entry + " before that is durable");
+                }
                 world.safety.committed(id, entry, durable.term());
                 if (world.bug != PlantedBug.APPLY_BEFORE_COMMIT || entry.index().isAfter(store.applied())) {
                     apply(entry);
@@ -629,12 +655,12 @@ final class SimReplica {
 
     /** Whether an input would be decided at once. */
     boolean isFree() {
-        return life == Life.RUNNING && persisting == null && inbox.isEmpty();
+        return life == Life.RUNNING && persisting.isEmpty() && inbox.isEmpty();
     }
 
     /** Whether this replica has nothing to do, now and later, unless something happens. */
     boolean isIdle() {
-        return persisting == null && inbox.isEmpty() && fetch == null && core.wakeAtNanos() == Long.MAX_VALUE;
+        return persisting.isEmpty() && inbox.isEmpty() && fetch == null && core.wakeAtNanos() == Long.MAX_VALUE;
     }
 
     Membership membership() {

@@ -263,7 +263,7 @@ final class ColdWrites implements Deferral {
             LOG.debug("The sessions of {} were not prefetched", local.id(), failure);
         } finally {
             local.isPrefetchingSessions = false;
-            local.actor().tell(Replica.Signal.NEXT_BATCH);
+            local.actor().tell(Replica.Signal.WAKE);
         }
     }
 

@@ -6,7 +6,6 @@ import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.partition.replica.Proposer.Evaluated;
-import io.aitta.partition.replica.Replica.Write;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.platform.metrics.ReplicaMetrics;
@@ -26,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The writes that a primary has appended to its binlog, but that are not committed yet, by log index. This class holds
  * back their outcomes until the commit, and ensures that each write gets a response, even if its entry is lost. Used
- * only by the {@link ReplicaLog} actor, and by its parent {@link Replica} after that actor has terminated.
+ * only by the replica's actor.
  */
 public final class InFlightWrites {
     /**
@@ -85,12 +84,10 @@ public final class InFlightWrites {
      */
     private List<Evaluated> proposed = List.of();
 
-    private List<Write> rest = List.of();
     private List<Evaluator.Timed> proposedTimes = List.of();
     private @Nullable SlowExecution slowest;
     private long proposedNanos;
     private long applyingNanos;
-    private long begun;
 
     /** @param nanos the monotonic clock */
     InFlightWrites(LongSupplier nanos, CommandTable commands, ReplicaMetrics metrics) {
@@ -99,14 +96,12 @@ public final class InFlightWrites {
         this.metrics = metrics;
     }
 
-    /** Starts tracking a proposed batch. The writes in {@code proposal.rest()} must be returned to the replica. */
+    /** Starts tracking a proposed batch. */
     void propose(Proposer.Proposal proposal) {
         proposed = proposal.writes();
-        rest = proposal.rest();
         proposedNanos = nanos.getAsLong();
         proposedTimes = proposal.timed();
         updateSlowest();
-        begun++;
     }
 
     private void updateSlowest() {
@@ -126,25 +121,6 @@ public final class InFlightWrites {
                         Operations.nameOf(timed.operation(), commands), shown, timed.nanos(), proposedNanos);
             }
         }
-    }
-
-    /** Records that a whole batch is being returned to the replica. */
-    void decline(List<Write> writes) {
-        rest = writes;
-        begun++;
-    }
-
-    /** The writes of the last batch that were not evaluated, and that {@link Replica} must queue again. */
-    List<Write> rest() {
-        return rest;
-    }
-
-    /**
-     * The number of batches that {@link ReplicaLog} has begun to process. After that actor has stopped, {@link Replica}
-     * uses this number to tell whether its last batch was processed.
-     */
-    long begun() {
-        return begun;
     }
 
     /**

@@ -9,7 +9,6 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.binlog.LogCache;
 import io.aitta.partition.replica.cold.ColdReads;
-import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
 import io.aitta.partition.replica.flow.ReplicaCost;
@@ -28,7 +27,6 @@ import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
-import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.History;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -46,9 +44,9 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One replica on this node, as other threads see it. This handle leads to the replica's actors, to its store and its
- * binlog, to what the actors publish ({@link ReplicaProgress}, {@link ReplicaGauges}), and to the {@link ReadGate}. It
- * lives as long as the {@link Replica} actor, so it outlasts a restart of the log. Thread-safe.
+ * One replica on this node, as other threads see it. This handle leads to the replica's actor, to its store and its
+ * binlog, to what the actor publishes ({@link ReplicaProgress}, {@link ReplicaGauges}), and to the {@link ReadGate}. It
+ * lives as long as the {@link Replica}, so it outlasts a restart of the log. Thread-safe.
  */
 public final class LocalReplica implements SnapshotSource {
     private final NodeId self;
@@ -66,7 +64,6 @@ public final class LocalReplica implements SnapshotSource {
     private final ReplicaGauges gauges = new ReplicaGauges();
     private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
     private final WriteLimit writeLimit = new WriteLimit();
-    private final AppendCoalescer appends = new AppendCoalescer();
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
 
     /**
@@ -91,9 +88,6 @@ public final class LocalReplica implements SnapshotSource {
      * of two turns of the coordinator, so that these reads can be served.
      */
     volatile boolean readsWaitAtLock;
-
-    @SuppressWarnings("NullAway.Init") // See logStarted.
-    private volatile ActorRef<ReplicaLog.Command> log;
 
     private volatile History history = new History();
     private volatile @Nullable IndexFollower indexer;
@@ -191,39 +185,21 @@ public final class LocalReplica implements SnapshotSource {
         return reads.cost;
     }
 
-    // ---- the actors ---------------------------------------------------------------------------------------------
+    // ---- the actor ----------------------------------------------------------------------------------------------
 
     public ActorRef<Replica.Command> actor() {
         return actor;
     }
 
-    public ActorRef<ReplicaLog.Command> log() {
-        return log;
-    }
-
-    /** Called by {@link Replica} before the node lists this replica, and again when the log is restarted. */
-    void logStarted(ActorRef<ReplicaLog.Command> started) {
-        log = started;
-    }
-
-    /** Sends an input to Raft. The input is dropped if the {@link ReplicaLog} actor has stopped. */
+    /** Sends an input to Raft. The input is dropped if the binlog is not open. */
     public void decide(Input input) {
-        log.tell(new ReplicaLog.Decide(input));
-    }
-
-    /** Sends another replica's message to Raft. It is dropped if the binlog is not open. */
-    void receive(NodeId from, PeerMessage message) {
-        if (message instanceof PeerMessage.Append append && !append.entries().isEmpty()) {
-            appends.add(from, append).ifPresent(group -> log.tell(new ReplicaLog.ReceiveEntries(group)));
-        } else {
-            decide(new Input.Receive(from, message));
-        }
+        actor.tell(new ReplicaLog.Decide(input));
     }
 
     /** @return the report on the group; empty unless this replica is the primary. The future may never complete */
     public CompletableFuture<Optional<PartitionReport>> report() {
         var response = new CompletableFuture<Optional<PartitionReport>>();
-        log.tell(new ReplicaLog.Inspect(response));
+        actor.tell(new ReplicaLog.Inspect(response));
         return response;
     }
 
@@ -232,7 +208,7 @@ public final class LocalReplica implements SnapshotSource {
      */
     public CompletableFuture<Optional<Declined>> perform(ReplicaCommand command) {
         var response = new CompletableFuture<Optional<Declined>>();
-        log.tell(new ReplicaLog.Perform(command, response));
+        actor.tell(new ReplicaLog.Perform(command, response));
         return response;
     }
 
@@ -247,7 +223,7 @@ public final class LocalReplica implements SnapshotSource {
         return isStuck() ? null : progress.raft();
     }
 
-    /** Whether the thread of one of the replica's actors makes no progress. */
+    /** Whether the thread of the replica's actor makes no progress. */
     boolean isStuck() {
         return stalls.stuck().contains(id);
     }

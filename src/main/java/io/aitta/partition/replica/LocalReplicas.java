@@ -157,14 +157,14 @@ public final class LocalReplicas {
     public void tellConnectionLost(NodeId node) {
         for (var replica : replicas.values()) {
             if (replica.isPrimary()) {
-                replica.log().tell(new ReplicaLog.ConnectionLost(node));
+                replica.actor().tell(new ReplicaLog.ConnectionLost(node));
             }
         }
     }
 
     void tellReachability(NodeId node, boolean reachable) {
         for (var replica : replicas.values()) {
-            replica.log().tell(new ReplicaLog.Reachability(node));
+            replica.actor().tell(new ReplicaLog.Reachability(node));
         }
         if (!reachable) {
             lostListeners.forEach(listener -> listener.accept(node));

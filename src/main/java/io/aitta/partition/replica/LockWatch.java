@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Asks the table's coordinator to release the locks that a primary has held for a second. A partition must never
  * release a lock by itself, because the coordinator may have committed changes for it. But the coordinator may not know
  * of the lock: its primary may have failed before the turn was committed, or the lock request may have arrived after
- * its turn had ended. Used only by the {@link ReplicaLog} actor.
+ * its turn had ended. Used only by the replica's actor.
  */
 final class LockWatch {
     static final Duration INTERVAL = Duration.ofSeconds(1);

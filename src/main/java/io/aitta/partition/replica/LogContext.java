@@ -1,13 +1,16 @@
 package io.aitta.partition.replica;
 
-import io.aitta.partition.replica.ReplicaLog.Command;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import io.aitta.storage.journal.BinlogState;
 
-/** What the parts of one {@link ReplicaLog} actor share. Only that actor's thread may use it. */
+/**
+ * What the parts of one {@link ReplicaLog} share. Only the replica's actor may use it.
+ *
+ * @param state changed in place by each event
+ */
 record LogContext(
-        ActorContext<Command> actor,
-        TimerScheduler<Command> timers,
         LocalReplica local,
         InFlightWrites inFlight,
-        Proposer proposer) {}
+        Proposer proposer,
+        LogInbox inbox,
+        BinlogState state,
+        BinlogWriter writer) {}

@@ -1,12 +1,9 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.ReplicaLog.Begin;
-import io.aitta.partition.replica.ReplicaLog.Command;
-import io.aitta.partition.replica.ReplicaLog.EnterGroup;
-import io.aitta.partition.replica.ReplicaLog.ReadFailed;
 import io.aitta.partition.replica.binlog.BinlogHistory;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.RaftNode;
@@ -17,21 +14,25 @@ import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.Store;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
  * Takes a {@link ReplicaLog} from its replayed binlog to a started {@link RaftNode}. If the binlog and the store
- * contradict each other, it reports corruption. Used only by that actor.
+ * contradict each other, it reports corruption. Used only by the replica's actor.
  */
 final class LogStartup {
-    /** @param firstAction brings the binlog into line with the store */
-    record Started(RunningLog log, LogAction firstAction) {}
+    private static final Logger LOG = LoggerFactory.getLogger(LogStartup.class);
 
-    private final ActorContext<Command> context;
+    private final ActorSystem<?> system;
+    private final LogInbox inbox;
     private final PartitionId id;
     private final Placements placements;
     private final LocalSplits splits;
@@ -45,7 +46,7 @@ final class LogStartup {
 
     LogStartup(
             LogContext logContext,
-            BinlogState state,
+            ActorSystem<?> system,
             BinlogHistory history,
             Placements placements,
             LocalSplits splits,
@@ -53,7 +54,8 @@ final class LogStartup {
             Corruption corruption,
             BooleanSupplier isDiskRestored,
             Supplier<RunningLog> runningLogs) {
-        this.context = logContext.actor();
+        this.system = system;
+        this.inbox = logContext.inbox();
         this.id = logContext.local().id();
         this.placements = placements;
         this.splits = splits;
@@ -62,7 +64,7 @@ final class LogStartup {
         this.isDiskRestored = isDiskRestored;
         this.runningLogs = runningLogs;
         this.local = logContext.local();
-        this.state = state;
+        this.state = logContext.state();
         this.history = history;
     }
 
@@ -77,10 +79,25 @@ final class LogStartup {
     }
 
     /**
-     * Reads entries that the store has not applied. The replay has put only the entries after the last checkpoint into
-     * memory, so earlier entries are read from the journal. The actor then gets {@link Begin} or {@link ReadFailed}.
+     * Starts Raft, and then releases the inbox.
+     *
+     * @param onStarted called before the log runs anything
      */
-    void loadEntries() {
+    void begin(Consumer<RunningLog> onStarted) {
+        loadEntries()
+                .whenComplete((entries, failure) -> inbox.tasks.execute(() -> {
+                    if (failure != null) {
+                        throw new IllegalStateException("the binlog of " + id + " cannot continue", failure);
+                    }
+                    start(entries, onStarted);
+                }));
+    }
+
+    /**
+     * Reads entries that the store has not applied. The replay has put only the entries after the last checkpoint into
+     * memory, so earlier entries are read from the journal.
+     */
+    private CompletionStage<List<Entry>> loadEntries() {
         local.replayed(state.history());
         if (local.appliedIndex() == 0) {
             local.store().bootstrap(placements.initialSlotsOf(id), placements.hasOrderedIndex(id));
@@ -90,23 +107,15 @@ final class LogStartup {
         if (state.sequenceNumber() == 0 && splits.parentOf(id).isPresent()) {
             // The store has no write-ahead log. Flush it first: a child partition must not vote or acknowledge entries
             // while a crash could still undo its split.
-            var blocking = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
-            context.pipeToSelf(
-                    CompletableFuture.runAsync(store::flush, blocking),
-                    (done, failure) ->
-                            failure == null ? new Begin(List.of()) : new ReadFailed(local.node(), first, failure));
-        } else if (log.isResident(first) || first.isAfter(log.lastIndex())) {
-            context.getSelf().tell(new Begin(List.of()));
-        } else {
-            context.pipeToSelf(
-                    history.readAll(log, first),
-                    (entries, failure) ->
-                            failure == null ? new Begin(entries) : new ReadFailed(local.node(), first, failure));
+            var blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
+            return CompletableFuture.runAsync(store::flush, blocking).thenApply(flushed -> List.of());
         }
+        return log.isResident(first) || first.isAfter(log.lastIndex())
+                ? CompletableFuture.completedFuture(List.of())
+                : history.readAll(log, first);
     }
 
-    /** Starts Raft. The actor then gets {@link EnterGroup}. */
-    Started start(Begin begin) {
+    private void start(List<Entry> entries, Consumer<RunningLog> onStarted) {
         var durable = state.durable();
         var applyState = local.store().applyState();
         var applied = new LogIndex(applyState.getAppliedIndex());
@@ -117,8 +126,9 @@ final class LogStartup {
             corruption.report("the replica of " + id, evidence);
             throw new IllegalStateException("the replica of " + id + " cannot start: " + evidence);
         }
-        durable.log().fill(begin.entries());
+        durable.log().fill(entries);
         var running = runningLogs.get();
+        onStarted.accept(running);
         var raft = running.raft();
         var driver = running.driver();
         var membership = BinlogCodec.decode(applyState.getMembership());
@@ -131,11 +141,9 @@ final class LogStartup {
             // restarted, the snapshot is not on disk yet.
             store.flush();
         }
-        context.getSelf().tell(new EnterGroup(bootstrapOrJoin()));
-        // An actor's own logger ignores pekko.loglevel, by which a node's warm-up silences its scratch replicas.
-        boolean isLogged = context.getSystem().classicSystem().log().isInfoEnabled();
-        context.getLog()
-                .atLevel(isLogged ? Level.INFO : Level.DEBUG)
+        // This logger ignores pekko.loglevel, by which a node's warm-up silences its scratch replicas.
+        boolean isLogged = system.classicSystem().log().isInfoEnabled();
+        LOG.atLevel(isLogged ? Level.INFO : Level.DEBUG)
                 .log(
                         "Replica {} begins in term {} with a log {}..{}, applied up to {}",
                         id,
@@ -144,7 +152,12 @@ final class LogStartup {
                         durable.log().lastIndex(),
                         applied);
         local.changes().suspend();
-        return new Started(running, driver.carryOut(ready, driver::openChanges));
+        var enter = bootstrapOrJoin();
+        driver.carryOut(ready, () -> {
+            driver.openChanges();
+            running.enterGroup(enter);
+            inbox.release();
+        });
     }
 
     private Input bootstrapOrJoin() {

@@ -15,39 +15,39 @@ import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.SafetyRules;
 import io.aitta.raft.Status;
-import io.aitta.storage.journal.BinlogState;
 import java.util.function.Function;
-import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.ActorContext;
 import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
 
 /**
- * Builds the {@link ReplicaLog} actors of a node, and gives each of their parts the services that it needs.
+ * Builds the logs of a node's replicas, and gives each of their parts the services that it needs.
  *
  * @param router how a table's coordinator reaches the table's partitions
  */
 public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationHandler publications)
         implements Replica.LogFactory {
     @Override
-    public Behavior<ReplicaLog.Command> create(LocalReplica local, InFlightWrites inFlight) {
-        return create(local, inFlight, this::proposer);
+    public ReplicaLog open(ReplicaActor actor, LocalReplica local, InFlightWrites inFlight) {
+        return open(actor, local, inFlight, this::proposer);
     }
 
     /** @param proposers the simulator passes proposers with planted bugs or virtual threads */
-    Behavior<ReplicaLog.Command> create(
-            LocalReplica local, InFlightWrites inFlight, Function<ProposerContext, Proposer> proposers) {
-        var resources = node.resources();
-        return Behaviors.setup(actor -> Behaviors.withTimers(timers -> {
-            var proposer = proposers.apply(proposerContext(local, actor.getSelf(), timers));
-            var log = new LogContext(actor, timers, local, inFlight, proposer);
-            return new ReplicaLog(
-                    log,
-                    resources.corruption(),
-                    node.storage().binlogs(),
-                    () -> resources.sharedFlush().request(node.storage().store(), actor.getSystem()),
-                    (state, history) -> startup(log, state, history));
-        }));
+    ReplicaLog open(
+            ReplicaActor actor,
+            LocalReplica local,
+            InFlightWrites inFlight,
+            Function<ProposerContext, Proposer> proposers) {
+        var inbox = new LogInbox(new ActorTasks(actor.context()));
+        var proposer = proposers.apply(proposerContext(local, inbox));
+        var log = new EventSourcedLog(
+                local.id(), inbox, proposer, node.resources().corruption(), state -> {
+                    var writer = new BinlogWriter(
+                            actor, inbox.tasks, local, state, node.storage().binlogs());
+                    return startup(actor.context(), new LogContext(local, inFlight, proposer, inbox, state, writer));
+                });
+        actor.replay(log);
+        return log;
     }
 
     private Proposer proposer(ProposerContext context) {
@@ -63,8 +63,7 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
                 context, transport, node.placements(), resources.stalls().stuck(), tries);
     }
 
-    private ProposerContext proposerContext(
-            LocalReplica local, ActorRef<ReplicaLog.Command> log, TimerScheduler<ReplicaLog.Command> timers) {
+    private ProposerContext proposerContext(LocalReplica local, LogInbox inbox) {
         var resources = node.resources();
         var limits = node.tuning().limits();
         var watch = resources.stalls().stuck().requestsOf(local.id());
@@ -83,35 +82,38 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
                 coldWrites,
                 message -> publications.subscribersOf(local.id().table(), message),
                 local::announcesExpired);
-        return new ProposerContext(local, limits, metrics().transactions(), coldWrites, settings, log, timers);
+        return new ProposerContext(local, limits, metrics().transactions(), coldWrites, settings, inbox);
     }
 
-    private LogStartup startup(LogContext log, BinlogState state, BinlogHistory history) {
+    private LogStartup startup(ActorContext actor, LogContext log) {
         var resources = node.resources();
+        String persistenceId = ReplicaLog.persistenceId(node.self(), log.local().id());
+        var history = BinlogHistory.of(
+                log.state().history(), node.storage().binlogs(), persistenceId, resources.corruption());
         return new LogStartup(
                 log,
-                state,
+                Adapter.toTyped(actor.system()),
                 history,
                 node.placements(),
                 node.splits(),
                 node.storage().store(),
                 resources.corruption(),
                 resources.participation()::isDiskRestored,
-                () -> runningLog(log, state, history));
+                () -> runningLog(actor, log, history));
     }
 
-    private RunningLog runningLog(LogContext log, BinlogState state, BinlogHistory history) {
+    private RunningLog runningLog(ActorContext actor, LogContext log, BinlogHistory history) {
         var resources = node.resources();
         var tuning = node.tuning();
         var health = node.peers().health();
         var splits = node.splits();
-        var raft = new RaftNode(tuning.replication(), node.self(), state.durable(), tuning.jitter(), SafetyRules.RAFT);
-        var snapshot = new IncomingSnapshot(log.actor(), log.local(), tuning.snapshots(), this::fetcher);
+        var raft = new RaftNode(
+                tuning.replication(), node.self(), log.state().durable(), tuning.jitter(), SafetyRules.RAFT);
+        var snapshot = new IncomingSnapshot(actor, log, tuning.snapshots(), this::fetcher);
         var effects = new RaftEffects(
                 log,
-                state,
                 snapshot,
-                new CatchUpReader(log.actor(), log.local(), state, history, resources.catchUp())::read,
+                new CatchUpReader(log, history, resources.catchUp()),
                 publications,
                 resources.counters(),
                 metrics(),
@@ -128,9 +130,9 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
                 node.peers().raft(),
                 splits,
                 resources.participation()::isFenced,
-                resources.roleLog());
-        return new RunningLog(
-                log, state, raft, driver, resources.replicas(), splits, health, resources.pacer(), metrics());
+                resources.roleLog(),
+                () -> resources.sharedFlush().request(node.storage().store(), Adapter.toTyped(actor.system())));
+        return new RunningLog(log, raft, driver, resources.replicas(), splits, health, resources.pacer(), metrics());
     }
 
     private Behavior<SnapshotFetcher.Command> fetcher(NodeId source, SnapshotTarget target) {

@@ -58,7 +58,7 @@ public final class Participation {
     public void liftFence(NodeId self) {
         fenced = false;
         // Any input makes a replica set its election timer again.
-        replicas.all().forEach(replica -> replica.log().tell(new ReplicaLog.Reachability(self)));
+        replicas.all().forEach(replica -> replica.actor().tell(new ReplicaLog.Reachability(self)));
     }
 
     public boolean isFenced() {

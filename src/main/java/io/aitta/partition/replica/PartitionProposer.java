@@ -118,7 +118,7 @@ class PartitionProposer implements Proposer {
     }
 
     @Override
-    public Optional<Proposal> propose(ReplicaLog.Propose batch, Status status) {
+    public Optional<Proposal> propose(ReplicaLog.Batch batch, Status status) {
         var proposal = local.callStore(() -> evaluate(batch.writes(), batch.mostOperations(), status));
         watchAskedLanes();
         return Optional.of(proposal);

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * holds it until then. This also applies to an entry without changes: its commit proves that this replica was still the
  * primary, as the lease does for a read.
  *
- * <p>Used only by the {@link ReplicaLog} actor.
+ * <p>Used only by the replica's actor.
  */
 interface Proposer {
     /**
@@ -85,7 +85,7 @@ interface Proposer {
      * @return empty if the evaluation cannot finish during this call, as when a coordinator must first lock keys. The
      *     proposer then keeps the batch, and later sends it to the log again
      */
-    Optional<Proposal> propose(ReplicaLog.Propose batch, Status status);
+    Optional<Proposal> propose(ReplicaLog.Batch batch, Status status);
 
     /** Called when the log gives a batch back to the replica without an entry. */
     void onDeclined();
@@ -120,6 +120,6 @@ interface Proposer {
     /** Called at each checkpoint. Frees the memory of the write sessions if none was used since the last call. */
     void evictIdleSessions();
 
-    /** Releases all memory. Called when the {@link ReplicaLog} actor has stopped. */
+    /** Releases all memory. Called when the log is closed. */
     void close();
 }

@@ -11,12 +11,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What a {@link Proposer} needs from its replica and from the {@link ReplicaLog} actor. Only {@link #execute} is thread-safe. */
+/** What a {@link Proposer} needs from its replica and its log. Only {@link #execute} is thread-safe. */
 final class ProposerContext {
     private static final Logger LOG = LoggerFactory.getLogger(Proposer.class);
 
@@ -28,8 +26,7 @@ final class ProposerContext {
     final TransactionMetrics transactions;
     final ColdWrites coldWrites;
     private final Function<Status, EvaluatorSettings> settings;
-    private final ActorRef<ReplicaLog.Command> log;
-    private final TimerScheduler<ReplicaLog.Command> timers;
+    private final LogInbox inbox;
 
     ProposerContext(
             LocalReplica local,
@@ -37,15 +34,13 @@ final class ProposerContext {
             TransactionMetrics transactions,
             ColdWrites coldWrites,
             Function<Status, EvaluatorSettings> settings,
-            ActorRef<ReplicaLog.Command> log,
-            TimerScheduler<ReplicaLog.Command> timers) {
+            LogInbox inbox) {
         this.local = local;
         this.limits = limits;
         this.transactions = transactions;
         this.coldWrites = coldWrites;
         this.settings = settings;
-        this.log = log;
-        this.timers = timers;
+        this.inbox = inbox;
     }
 
     EvaluatorSettings settingsFor(Status status) {
@@ -88,19 +83,19 @@ final class ProposerContext {
     }
 
     /** Sends a batch that the proposer has kept to the log again. */
-    void proposeAgain(ReplicaLog.Propose batch) {
-        log.tell(batch);
+    void proposeAgain(ReplicaLog.Batch batch) {
+        inbox.execute(() -> batch.source().onReady(batch));
     }
 
-    /** Runs an action in the actor, unless the actor has stopped. */
+    /** Runs an action in the actor, unless the log is closed. */
     void execute(Runnable action) {
-        log.tell(new ReplicaLog.Resume(action));
+        inbox.execute(action);
     }
 
     /** Runs an action in the actor after a delay, unless an action of the same timer is scheduled already. */
     void schedule(Enum<?> timer, Duration delay, Runnable action) {
-        if (!timers.isTimerActive(timer)) {
-            timers.startSingleTimer(timer, new ReplicaLog.Resume(action), delay);
+        if (!inbox.tasks.isScheduled(timer)) {
+            inbox.schedule(timer, delay, action);
         }
     }
 }

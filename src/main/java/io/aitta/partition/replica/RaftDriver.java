@@ -2,16 +2,11 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.ReplicaLog.CheckLocks;
-import io.aitta.partition.replica.ReplicaLog.Command;
-import io.aitta.partition.replica.ReplicaLog.Fetched;
-import io.aitta.partition.replica.ReplicaLog.KeepHistory;
-import io.aitta.partition.replica.ReplicaLog.SplitIfDue;
-import io.aitta.partition.replica.ReplicaLog.WakeUp;
 import io.aitta.partition.replica.binlog.BinlogHistory;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.resources.RoleLog;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
@@ -20,20 +15,30 @@ import io.aitta.raft.RaftNode;
 import io.aitta.raft.Ready;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
+import io.aitta.storage.journal.BinlogCodec;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import java.util.function.Supplier;
 
 /**
- * Carries out the steps of {@link RaftNode} in the order that {@link Ready} prescribes, and runs its timer. Messages that
- * promise something are sent after the step's events are on disk. Used only by the {@link ReplicaLog} actor.
+ * Carries out the steps of {@link RaftNode} in the order that {@link Ready} prescribes, tells it what is durable, and runs its
+ * timer. Used only by the replica's actor.
  */
 final class RaftDriver {
-    private final ActorContext<Command> context;
-    private final TimerScheduler<Command> timers;
+    private static final Input DURABLE = new Input.Durable();
+    private static final Runnable NOTHING = () -> {};
+
+    private enum Timer {
+        WAKE_UP,
+        CHECK_LOCKS
+    }
+
+    private final LogInbox inbox;
+    private final BinlogWriter writer;
+    private final Supplier<CompletionStage<Void>> flushStore;
     private final PartitionId id;
     private final RaftTransport transport;
     private final LocalSplits splits;
@@ -62,9 +67,11 @@ final class RaftDriver {
             RaftTransport transport,
             LocalSplits splits,
             BooleanSupplier isFenced,
-            RoleLog roleLog) {
-        this.context = log.actor();
-        this.timers = log.timers();
+            RoleLog roleLog,
+            Supplier<CompletionStage<Void>> flushStore) {
+        this.inbox = log.inbox();
+        this.writer = log.writer();
+        this.flushStore = flushStore;
         this.id = log.local().id();
         this.transport = transport;
         this.splits = splits;
@@ -80,52 +87,61 @@ final class RaftDriver {
         this.lockWatch = lockWatch;
     }
 
-    LogAction decide(Input input) {
-        return carryOut(raft.decide(input, local.nowNanos()));
+    void decide(Input input) {
+        carryOut(raft.decide(input, local.nowNanos()), NOTHING);
     }
 
-    /** Handles an input that changes nothing durable, so that another input can follow within the same command. */
+    /** Handles an input that changes nothing durable, and publishes no status. */
     void inform(Input input) {
         var ready = raft.decide(input, local.nowNanos());
         Invariant.check(
                 ready.before().isEmpty() && ready.events().isEmpty(), "the events of %s are not persisted", input);
-        finish(ready);
+        send(ready.messages());
+        perform(ready);
     }
 
-    LogAction carryOut(Ready ready) {
-        return carryOut(ready, () -> {});
-    }
-
-    /** @param after runs when the events are durable and all effects are done */
-    LogAction carryOut(Ready ready, Runnable after) {
+    /** @param after runs when the step's events are durable and all its effects are done */
+    void carryOut(Ready ready, Runnable after) {
         for (var effect : ready.before()) {
             Invariant.check(
                     !(effect instanceof Effect.InstallSnapshot),
                     "the binlog would record a snapshot that is not durable");
-            effects.perform(effect);
+            effects.perform(effect, this);
         }
         publisher.publishNewPrimary();
-        send(ready.early());
+        send(ready.messages());
         if (ready.events().isEmpty()) {
-            finish(ready);
+            perform(ready);
             publish();
-            after.run();
-            return LogAction.DONE;
+        } else {
+            writer.append(ready.events(), () -> onDurable(after));
         }
-        return new LogAction.Persist(ready.events(), () -> {
-            finish(ready);
-            finish(raft.persisted(local.nowNanos()));
-            publish();
+        if (raft.isBlocked()) {
+            inbox.hold();
+            writer.afterWrites(inbox::release);
+        }
+        if (ready.events().isEmpty()) {
             after.run();
-        });
+        }
     }
 
-    private void finish(Ready ready) {
-        send(ready.late());
+    private void onDurable(Runnable after) {
+        var ready = raft.decide(DURABLE, local.nowNanos());
+        send(ready.messages());
+        perform(ready);
+        if (!raft.isBlocked()) {
+            publish();
+        }
+        after.run();
+    }
+
+    private void perform(Ready ready) {
         for (var change : ready.roleChanges()) {
             roleLog.add(id, change);
         }
-        ready.effects().forEach(effects::perform);
+        for (var effect : ready.effects()) {
+            effects.perform(effect, this);
+        }
     }
 
     private void send(List<Ready.Outgoing> messages) {
@@ -136,12 +152,12 @@ final class RaftDriver {
     }
 
     /** Ends a step: publishes the status, and schedules the work that it calls for. */
-    void publish() {
+    private void publish() {
         raft.evictApplied();
         var now = publisher.publish();
         watchLocks();
         if (dueSplit(now).isPresent()) {
-            context.getSelf().tell(SplitIfDue.INSTANCE);
+            inbox.execute(this::splitIfDue);
         }
         boolean awaitsAdmission = local.electionTicket.isQueued() && raft.isElectionDue(local.nowNanos());
         if (!awaitsAdmission) {
@@ -162,7 +178,7 @@ final class RaftDriver {
             timerAt = at;
             long now = local.nowNanos();
             long delay = Math.max(1_000_000, at - now);
-            timers.startSingleTimer(WakeUp.class, new WakeUp(now + delay), Duration.ofNanos(delay));
+            inbox.schedule(Timer.WAKE_UP, Duration.ofNanos(delay), () -> onWakeUp(now + delay));
         }
     }
 
@@ -170,51 +186,52 @@ final class RaftDriver {
      * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, or for
      * {@link Participation#liftFence}, and Raft gets no wake-up meanwhile, so none of the election's timeouts expires.
      */
-    LogAction onWakeUp(long dueNanos) {
+    private void onWakeUp(long dueNanos) {
         timerAt = Long.MAX_VALUE;
         long due = Math.min(dueNanos, local.nowNanos());
-        var self = context.getSelf();
         boolean mustWait = raft.isElectionDue(due)
                 && (isFenced.getAsBoolean()
                         || !local.electionTicket.tryStart(
-                                raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE))));
-        return mustWait ? LogAction.DONE : decide(new Input.WakeUp(due));
+                                raft.electionAttempts(), () -> inbox.execute(() -> onWakeUp(Long.MAX_VALUE))));
+        if (!mustWait) {
+            decide(new Input.WakeUp(due));
+        }
     }
 
-    void checkLocks() {
+    private void checkLocks() {
         lockWatch.endInterval();
         watchLocks();
     }
 
     private void watchLocks() {
         if (lockWatch.beginInterval()) {
-            timers.startSingleTimer(CheckLocks.INSTANCE, LockWatch.INTERVAL);
+            inbox.schedule(Timer.CHECK_LOCKS, LockWatch.INTERVAL, this::checkLocks);
         }
     }
 
     // ---- new entries --------------------------------------------------------------------------------------------
 
-    LogAction appendBatch(byte[] entry) {
+    void appendBatch(byte[] entry) {
         effects.expectBatch(entry.length);
-        return append(entry);
+        append(entry);
     }
 
     /** Invariant: the log gets each entry of the {@link Proposer}, which evaluates later writes on top of that entry. */
-    private LogAction append(byte[] entry) {
+    private void append(byte[] entry) {
         var ready = raft.decide(new Input.Propose(entry), local.nowNanos());
         Invariant.check(!ready.events().isEmpty(), "an entry was evaluated, but is not appended to the log");
-        return carryOut(ready);
+        carryOut(ready, NOTHING);
     }
 
-    LogAction splitIfDue() {
+    void splitIfDue() {
         var status = raft.status(local.nowNanos());
         var split = dueSplit(status);
         if (split.isEmpty()) {
-            return LogAction.DONE;
+            return;
         }
         byte[] entry = local.callStore(() -> proposer.split(split.get(), status));
         publisher.publishSplit();
-        return append(entry);
+        append(entry);
     }
 
     private Optional<Split> dueSplit(Status status) {
@@ -226,35 +243,46 @@ final class RaftDriver {
 
     // ---- snapshots ----------------------------------------------------------------------------------------------
 
-    LogAction keepHistory(KeepHistory keep) {
-        return snapshot.isFetchedBy(keep.by())
-                ? new LogAction.Persist(List.of(keep.part()), () -> keep.by().tell(SnapshotFetcher.Next.INSTANCE))
-                : LogAction.DONE;
+    /** Takes no other input until Raft has decided on the snapshot, and an installed one is durable in the store. */
+    void onFetched(Optional<SnapshotFetcher.Snapshot> fetched) {
+        if (fetched.isEmpty()) {
+            decide(new Input.SnapshotFailed());
+            return;
+        }
+        inbox.hold();
+        writer.afterWrites(() -> install(fetched.get().applyState()));
     }
 
-    LogAction onFetched(Fetched fetched) {
-        var input = snapshot.fetched(fetched);
-        if (input.isEmpty()) {
-            return LogAction.DONE;
-        }
+    private void install(ApplyStateRecord staged) {
         // First apply the splits that the snapshot would skip. The snapshot lacks the rows of their children, and if
         // this replica was in the majority that committed a split, it must keep those rows.
-        fetched.snapshot().stream()
-                .flatMap(staged -> staged.applyState().getSplitsList().stream())
-                .map(split -> new Input.Committed(new LogIndex(split.getIndex()), new Term(split.getTerm())))
-                .forEach(this::inform);
-        var ready = raft.decide(input.get(), local.nowNanos());
-        if (ready.before().stream().noneMatch(Effect.InstallSnapshot.class::isInstance)) {
-            return carryOut(ready);
+        for (var split : staged.getSplitsList()) {
+            inform(new Input.Committed(new LogIndex(split.getIndex()), new Term(split.getTerm())));
         }
-        ready.before().forEach(effects::perform);
+        var input = new Input.SnapshotReady(
+                new LogIndex(staged.getAppliedIndex()),
+                new Term(staged.getAppliedTerm()),
+                BinlogCodec.decode(staged.getMembership()));
+        var ready = raft.decide(input, local.nowNanos());
+        if (ready.before().stream().noneMatch(Effect.InstallSnapshot.class::isInstance)) {
+            carryOut(ready, inbox::release);
+            return;
+        }
+        ready.before().forEach(effect -> effects.perform(effect, this));
         ready.before().clear();
-        return new LogAction.FlushStore(ready);
+        flushStore
+                .get()
+                .whenComplete((done, failure) -> inbox.tasks.execute(() -> {
+                    if (failure != null) {
+                        throw new IllegalStateException("the snapshot of " + id + " cannot be made durable", failure);
+                    }
+                    carryOut(ready, this::openChanges);
+                    inbox.release();
+                }));
     }
 
-    /** Completes the step of a {@link LogAction.FlushStore}, now that the snapshot is durable. */
-    LogAction recordSnapshot(Ready rest) {
-        return carryOut(rest, this::openChanges);
+    void close() {
+        snapshot.cancel();
     }
 
     /** Lets watchers read the binlog, which must agree with the store. */

@@ -11,16 +11,17 @@ import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
 import io.aitta.raft.RaftNode;
 import io.aitta.storage.journal.BinlogState;
-import java.util.function.Consumer;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Carries out the effects of {@link RaftNode}'s steps: applies committed entries to the store, completes the writes
  * that wait for them, and fetches and installs snapshots. {@link RaftDriver} decides when. Used only by the
- * {@link ReplicaLog} actor.
+ * replica's actor.
  */
 final class RaftEffects {
-    private final ActorContext<ReplicaLog.Command> context;
+    private static final Logger LOG = LoggerFactory.getLogger(RaftEffects.class);
+
     private final PartitionId id;
     private final PublicationHandler publications;
     private final ReplicaCounters counters;
@@ -32,23 +33,20 @@ final class RaftEffects {
     private final Proposer proposer;
     private final IncomingSnapshot snapshot;
     private final BinlogState state;
-    private final Consumer<Effect.ReadLog> logReader;
+    private final CatchUpReader logReader;
 
     /** The bytes of the batch that {@link RaftNode} is asked to append to the log; 0 if there is none. */
     private int proposedBytes;
 
-    /** @param logReader starts to read entries from the journal */
     RaftEffects(
             LogContext log,
-            BinlogState state,
             IncomingSnapshot snapshot,
-            Consumer<Effect.ReadLog> logReader,
+            CatchUpReader logReader,
             PublicationHandler publications,
             ReplicaCounters counters,
             ReplicaMetrics metrics,
             Runnable onSlotsChanged,
             Runnable onDiskRestored) {
-        this.context = log.actor();
         this.id = log.local().id();
         this.publications = publications;
         this.counters = counters;
@@ -58,7 +56,7 @@ final class RaftEffects {
         this.local = log.local();
         this.inFlight = log.inFlight();
         this.proposer = log.proposer();
-        this.state = state;
+        this.state = log.state();
         this.snapshot = snapshot;
         this.logReader = logReader;
     }
@@ -71,7 +69,8 @@ final class RaftEffects {
         proposedBytes = bytes;
     }
 
-    void perform(Effect effect) {
+    /** @param driver gets the results of the effects that complete later */
+    void perform(Effect effect, RaftDriver driver) {
         if (effect instanceof Effect.Apply apply) {
             apply(apply);
         } else if (effect instanceof Effect.Accepted accepted) {
@@ -80,15 +79,14 @@ final class RaftEffects {
                 counters.writesOrdered().add(writes);
                 metrics.ordered(writes, proposedBytes);
                 proposedBytes = 0;
-                local.actor().tell(new Replica.Appended(inFlight.rest()));
             }
         } else if (effect instanceof Effect.Declined declined) {
-            context.getLog().debug("Replica {} declined: {}", id, declined.message());
+            LOG.debug("Replica {} declined: {}", id, declined.message());
         } else if (effect instanceof Effect.ReadLog read) {
-            logReader.accept(read);
+            logReader.read(read, driver::decide);
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
             local.progress().awaitSnapshot();
-            snapshot.fetch(fetchFrom.from());
+            snapshot.fetch(fetchFrom.from(), driver::onFetched);
         } else if (effect instanceof Effect.InstallSnapshot) {
             local.changes().suspend();
             var index = local.callStore(snapshot::install);
@@ -96,18 +94,17 @@ final class RaftEffects {
             local.progress().advanced();
             onSlotsChanged.run();
             metrics.snapshotInstalled();
-            context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
+            LOG.info("Replica {} installed a snapshot up to {}", id, index);
         } else if (effect instanceof Effect.DiscardSnapshot) {
             snapshot.discard();
         } else if (effect instanceof Effect.VoteLost lost) {
             onDiskRestored.run();
-            context.getLog()
-                    .error(
-                            "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
-                                    + " acknowledged entries up to {}. It does not vote until it has installed a snapshot.",
-                            id,
-                            lost.lastIndex(),
-                            lost.acknowledged());
+            LOG.error(
+                    "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
+                            + " acknowledged entries up to {}. It does not vote until it has installed a snapshot.",
+                    id,
+                    lost.lastIndex(),
+                    lost.acknowledged());
         } else {
             throw Invariant.unknownKind(effect);
         }
@@ -134,11 +131,10 @@ final class RaftEffects {
             inFlight.applied(index, entry.term());
         }
         if (!owned.equals(local.slots())) {
-            context.getLog()
-                    .info(
-                            "Replica {} has split, and keeps the slots up to {}",
-                            id,
-                            local.slots().last());
+            LOG.info(
+                    "Replica {} has split, and keeps the slots up to {}",
+                    id,
+                    local.slots().last());
             onSlotsChanged.run();
         }
         // An offer that was sent before the last snapshot was installed may have started another fetch.

@@ -13,6 +13,7 @@ import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.PeerNetwork;
 import io.aitta.partition.transport.RoundTrips;
 import io.aitta.platform.health.HealthMonitor;
+import io.aitta.raft.Input;
 import io.aitta.raft.PeerMessage;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
@@ -151,7 +152,7 @@ public final class RaftTransport {
             for (var envelope : batch.envelopes()) {
                 var replica = replicas.get(envelope.partition());
                 if (replica != null && !replica.isStuck()) {
-                    replica.receive(batch.from(), envelope.message());
+                    replica.decide(new Input.Receive(batch.from(), envelope.message()));
                 }
             }
         });
@@ -163,14 +164,14 @@ public final class RaftTransport {
         nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));
     }
 
-    /**
-     * Completes when the received entry is in the journal. It asks the replica for a report, which is queued behind the
-     * entry: {@link ReplicaLog} handles no command while it persists.
-     */
+    /** Completes when the received entry is in the journal. */
     private CompletableFuture<?> persisted(MessageBatch batch) {
+        var response = new CompletableFuture<Void>();
         var replica = replicas.get(batch.envelopes().get(0).partition());
-        return replica == null
-                ? CompletableFuture.completedFuture(null)
-                : replica.report().orTimeout(MAX_HOLD_MILLIS, TimeUnit.MILLISECONDS);
+        if (replica == null) {
+            return CompletableFuture.completedFuture(null);
+        }
+        replica.actor().tell(new ReplicaLog.AwaitWrites(response));
+        return response.orTimeout(MAX_HOLD_MILLIS, TimeUnit.MILLISECONDS);
     }
 }

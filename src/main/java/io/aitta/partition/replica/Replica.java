@@ -1,12 +1,10 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.ReplicaState.Lingering;
+import io.aitta.partition.replica.ReplicaState.Forwarding;
 import io.aitta.partition.replica.ReplicaState.LogFailed;
-import io.aitta.partition.replica.ReplicaState.LogRestarting;
 import io.aitta.partition.replica.ReplicaState.Running;
-import io.aitta.partition.replica.ReplicaState.StopCause;
-import io.aitta.partition.replica.ReplicaState.Stopping;
 import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;
@@ -18,7 +16,6 @@ import io.aitta.platform.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.raft.Effect;
 import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
@@ -30,48 +27,37 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.ChildFailed;
-import org.apache.pekko.actor.typed.PostStop;
-import org.apache.pekko.actor.typed.Props;
-import org.apache.pekko.actor.typed.Terminated;
-import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.apache.pekko.actor.typed.javadsl.Receive;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * The entry point of one replica, an entity of Cluster Sharding. Its child {@link ReplicaLog} has the binlog and the
- * protocol, so requests need not wait for journal writes: {@link WaitingRequests} batches, serves and forwards them
- * meanwhile. This class starts and stops the log, and if the log fails, responds to its writes in flight and tells the
- * peers that this replica has resigned.
+ * One replica: its requests, which {@link WaitingRequests} batches, serves and forwards, and its {@link ReplicaLog}. Both
+ * run in one actor, which keeps handling messages while it replays or writes the binlog. This class opens and closes the log.
+ * If the log fails, it responds to the writes in flight, and tells the peers that this replica has resigned.
  *
  * <p>Its lifecycle ({@link ReplicaState}):
  *
  * <pre>
- *     +------------------ the log publishes a status -------------------+
- *     v         LOG_GONE                      RESTART_LOG               |
- *  Running -----------------> LogFailed ------------------------> LogRestarting
- *     |                         |   ^---------- LOG_GONE ------------+  |
- *     +-------------------------+---------------------------------------+
+ *             an exception
+ *  Running <==================> LogFailed
+ *     |       after a backoff       |
+ *     +-----------------------------+
  *     | RETIRE or STOP
- *     v        the log is gone, no STOP yet                STOP
- *  Stopping --------------------------------> Lingering ----------> (stopped)
- *     |                  the log is gone, after STOP                    ^
- *     +-----------------------------------------------------------------+
+ *     v            STOP
+ *  Forwarding ------------> (stopped)
  * </pre>
  */
-public final class Replica extends AbstractBehavior<Replica.Command> {
+public final class Replica {
+    private static final Logger LOG = LoggerFactory.getLogger(Replica.class);
+
     /** The dispatcher for replicas and for the rest of the write path. */
     public static final String DISPATCHER = "aitta.replica-dispatcher";
 
     /** The dispatcher for bulk reads and writes of the store. */
     public static final String BULK_DISPATCHER = "aitta.bulk-dispatcher";
 
-    public sealed interface Command {}
+    public sealed interface Command permits Request, Signal, Task, ReplicaLog.Command {}
 
     /**
      * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@code RequestCodec} converts
@@ -195,31 +181,16 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     /** Messages without content. */
     public enum Signal implements Command {
-        /** Makes Cluster Sharding start the replica. */
+        /** Makes Cluster Sharding start the replica. A running replica only looks at its waiting requests. */
         WAKE,
         /** The table was dropped or the replica moved away. Waiting and later requests are forwarded. */
         RETIRE,
         /** Sent by the shard when the replica retires or the node stops. */
-        STOP,
-        /** There were no requests for a while. */
-        IDLE,
-        /** Sent by the log when its status has changed, or when it has made progress while requests wait. */
-        LOG_PROGRESSED,
-
-        /** Sent periodically while requests are waiting. */
-        TICK,
-        /** The next batch may be sent to the log. */
-        NEXT_BATCH,
-        RESTART_LOG,
-        /** The log has stopped. This arrives after all of its messages. */
-        LOG_GONE
+        STOP
     }
 
-    /** Sent by the log when a batch is in the binlog, with the writes that did not fit into the entry. */
-    record Appended(List<Write> rest) implements Command {}
-
-    /** Sent by the log with writes that were not appended to the binlog. */
-    record Returned(List<Write> writes, Effect.Reason reason, String message) implements Command {}
+    /** Continues work of the actor, after a timer or a response: see {@link ActorTasks}. */
+    public record Task(Runnable action) implements Command {}
 
     /** Responses to the node that sent a request. */
     public sealed interface Response {
@@ -297,10 +268,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** How long a retired replica keeps forwarding requests from nodes with a stale topology. */
     private static final Duration LINGER = Duration.ofMillis(200);
 
-    /** Creates the actor of the binlog. */
+    private enum Timer {
+        RESTART_LOG,
+        PASSIVATE
+    }
+
+    /** Opens the log of a replica. */
     @FunctionalInterface
     public interface LogFactory {
-        Behavior<ReplicaLog.Command> create(LocalReplica local, InFlightWrites inFlight);
+        ReplicaLog open(ReplicaActor actor, LocalReplica local, InFlightWrites inFlight);
     }
 
     private final PartitionId id;
@@ -310,118 +286,89 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private final ReplicaCounters counters;
     private final BiConsumer<PartitionId, Term> onPrimary;
     private final LogFactory logs;
-    private final Consumer<ActorRef<Command>> passivate;
-    private final TimerScheduler<Command> timers;
+    private final ActorTasks tasks;
     private final LocalReplica local;
     private final WaitingRequests requests;
 
-    private ReplicaState state = new Running();
-    private InFlightWrites inFlight;
+    private ReplicaActor actor;
+    private ReplicaState state = new LogFailed();
+    /** The last status of this replica as primary, if its peers must be told that it has resigned. */
+    private Optional<Status> resigned = Optional.empty();
+
     private Duration restartAfter = RESTART_MIN;
     private Term reportedTerm = Term.ZERO;
 
     /**
-     * The start time of the last primary transfer whose end this actor has noticed, so that each transfer is measured
+     * The start time of the last primary transfer whose end this replica has noticed, so that each transfer is measured
      * only once; 0 if there was none since the log started.
      */
     private long endedTransferNanos;
 
-    /**
-     * @param requests creates the queues, given this replica's current state
-     * @param passivate asks the shard to send {@link Signal#STOP}, and to buffer later messages to this entity
-     */
+    /** @param requests creates the queues, given this replica's current state */
     Replica(
-            ActorContext<Command> context,
-            TimerScheduler<Command> timers,
+            ReplicaActor actor,
+            ActorTasks tasks,
             LocalReplica local,
             Function<Supplier<ReplicaState>, WaitingRequests> requests,
-            Consumer<ActorRef<Command>> passivate,
             LogFactory logs,
             LocalReplicas replicas,
             RaftTransport transport,
             ReplicaMetrics metrics,
             ReplicaCounters counters,
             BiConsumer<PartitionId, Term> onPrimary) {
-        super(context);
+        this.actor = actor;
         this.id = local.id();
         this.replicas = replicas;
         this.transport = transport;
         this.metrics = metrics;
         this.counters = counters;
         this.onPrimary = onPrimary;
-        this.passivate = passivate;
         this.logs = logs;
-        this.timers = timers;
+        this.tasks = tasks;
         this.local = local;
         this.requests = requests.apply(() -> state);
-        startLog();
+        openLog();
         replicas.add(local);
         if (replicas.leaving().contains(id)) {
             // ReplicaHost may have started the removal before this replica was registered, in which case it will not
             // stop it.
-            context.getSelf().tell(Signal.RETIRE);
+            local.actor().tell(Signal.RETIRE);
         }
     }
 
-    @Override
-    public Receive<Command> createReceive() {
-        return newReceiveBuilder()
-                .onMessage(Write.class, this::onWrite)
-                .onMessage(Appended.class, this::onAppended)
-                .onMessageEquals(Signal.LOG_PROGRESSED, this::onProgress)
-                .onMessage(Read.class, this::onRead)
-                .onMessage(Returned.class, this::onReturned)
-                .onMessageEquals(Signal.TICK, this::onTick)
-                .onMessageEquals(Signal.WAKE, () -> this)
-                .onMessageEquals(Signal.NEXT_BATCH, this::onProgress)
-                .onMessageEquals(Signal.RESTART_LOG, this::onRestartLog)
-                .onMessageEquals(Signal.RETIRE, this::onRetire)
-                .onMessageEquals(Signal.STOP, this::onStop)
-                .onMessageEquals(Signal.IDLE, this::onIdle)
-                .onMessageEquals(Signal.LOG_GONE, this::onLogGone)
-                .onSignal(Terminated.class, this::onLogTerminated)
-                .onSignal(PostStop.class, stop -> onPostStop())
-                .build();
+    public void handle(Command command) {
+        if (command instanceof ReplicaLog.Command forLog) {
+            if (state instanceof Running running) {
+                running.log().handle(forLog);
+            }
+        } else if (command instanceof Task task) {
+            task.action().run();
+        } else if (command instanceof Write write) {
+            requests.onWrite(write);
+        } else if (command instanceof Read read) {
+            requests.onRead(read);
+        } else {
+            Invariant.checkKind(command, command instanceof Signal);
+            if (command != Signal.WAKE) {
+                stop(command == Signal.RETIRE);
+            }
+        }
+        proceed();
     }
 
-    // ---- requests and the log's progress ------------------------------------------------------------------------
-
-    private Behavior<Command> onWrite(Write write) {
-        requests.onWrite(write);
-        return this;
-    }
-
-    private Behavior<Command> onRead(Read read) {
-        requests.onRead(read);
-        return this;
-    }
-
-    private Behavior<Command> onTick() {
-        requests.onTick();
-        return this;
-    }
-
-    private Behavior<Command> onAppended(Appended appended) {
-        requests.onAppended(appended);
-        return stopLogIfDone();
-    }
-
-    private Behavior<Command> onReturned(Returned returned) {
-        requests.onReturned(returned);
-        return stopLogIfDone();
-    }
-
-    private Behavior<Command> onProgress() {
-        var published = local.progress().open();
-        if (published != null) {
-            state = state.afterStatus();
-            reportIfPrimary(published.raft());
+    /** Continues whatever has waited for the last message. */
+    private void proceed() {
+        if (state instanceof Running running) {
+            running.log().proceed();
         }
         requests.handleWaiting();
-        if (published != null && published.transferBegunNanos() != endedTransferNanos) {
-            noteEndOfTransfer(published.raft(), published.transferBegunNanos());
+        var published = local.progress().open();
+        if (published != null) {
+            reportIfPrimary(published.raft());
+            if (published.transferBegunNanos() != endedTransferNanos) {
+                noteEndOfTransfer(published.raft(), published.transferBegunNanos());
+            }
         }
-        return this;
     }
 
     private void noteEndOfTransfer(Status status, long begunNanos) {
@@ -445,163 +392,124 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    // ---- starting and stopping the log -------------------------------------------------------------------------
+    // ---- opening and closing the log ---------------------------------------------------------------------------
 
-    private void startLog() {
-        inFlight = new InFlightWrites(local::nowNanos, local.commands(), metrics);
-        requests.onLogStarted();
+    private void openLog() {
+        var inFlight = new InFlightWrites(local::nowNanos, local.commands(), metrics);
         endedTransferNanos = 0;
-        var log = getContext()
-                .spawnAnonymous(logs.create(local, inFlight), Props.empty().withDispatcherFromConfig(DISPATCHER));
-        getContext().watch(log);
-        local.logStarted(log);
+        state = new Running(logs.open(actor, local, inFlight), inFlight);
     }
 
     /**
-     * Called when the {@link ReplicaLog} actor has terminated. Unless this replica is stopping, the log has failed, for
-     * example because of the journal or the store. The writes in flight then have an unknown outcome, and another
-     * replica should become primary.
+     * Closes the log if it is open, and clears the published status, which stops local reads.
+     *
+     * @param inFlight responds to the writes that are not committed
      */
-    private Behavior<Command> onLogGone() {
-        local.electionTicket.setRunning(false);
-        requests.takeBackProposal(inFlight);
-        if (state instanceof Stopping stopping) {
-            return onLogStopped(stopping);
+    private void closeLog(ReplicaState next, Consumer<InFlightWrites> inFlight) {
+        var before = state;
+        state = next;
+        var status = local.progress().raft();
+        if (status != null) {
+            resigned = Optional.of(status).filter(last -> last.role() == Status.Role.PRIMARY);
         }
-        state = new LogFailed(withdraw());
-        inFlight.respondAllUnknown("the binlog of " + id + " on " + local.node() + " failed");
-        state.resigned().ifPresent(this::announceResignation);
+        local.progress().withdraw();
+        local.electionTicket.setRunning(false);
+        if (before instanceof Running running) {
+            running.log().close();
+            requests.takeBackBatch();
+            inFlight.accept(running.inFlight());
+        }
+    }
+
+    /**
+     * Called when a message has thrown an exception, for example because the journal or the store has failed. The writes in
+     * flight then have an unknown outcome, and another replica should become primary.
+     *
+     * @return whether the replica can {@link #continueIn} the actor's next incarnation; otherwise the actor must stop
+     */
+    public boolean onFailure(Throwable cause) {
+        if (!(state instanceof Running)) {
+            return false;
+        }
+        local.progress().noteFailure(cause);
+        String why = "the binlog of " + id + " on " + local.node() + " failed";
+        closeLog(new LogFailed(), inFlight -> inFlight.respondAllUnknown(why));
+        announceResignation();
         metrics.binlogFailed();
-        getContext().getLog().warn("The binlog of {} stopped; it is opened again in {}", id, restartAfter);
-        timers.startSingleTimer(Signal.RESTART_LOG, restartAfter);
+        LOG.warn("The binlog of {} stopped; it is opened again in {}", id, restartAfter);
+        tasks.schedule(Timer.RESTART_LOG, restartAfter, () -> {
+            announceResignation();
+            openLog();
+        });
         restartAfter =
                 restartAfter.multipliedBy(2).compareTo(RESTART_MAX) < 0 ? restartAfter.multipliedBy(2) : RESTART_MAX;
         requests.handleWaiting();
-        return this;
+        return true;
     }
 
-    /** Clears the published status, which stops local reads. Returns the new value of {@link ReplicaState#resigned}. */
-    private Optional<Status> withdraw() {
-        var resigned = local.status()
-                .filter(status -> status.role() == Status.Role.PRIMARY)
-                .or(state::resigned);
-        local.progress().withdraw();
-        return resigned;
+    public void continueIn(ReplicaActor restarted) {
+        actor = restarted;
     }
 
     /**
      * Tells the peers that this primary has resigned. This is repeated until the log is back, because a message may be
      * lost.
      */
-    private void announceResignation(Status resigned) {
-        for (var peer : resigned.membership().all()) {
-            if (!peer.equals(local.node())) {
-                transport.post(id, peer, new PeerMessage.Resigned(resigned.term()));
+    private void announceResignation() {
+        resigned.ifPresent(last -> last.membership().all().stream()
+                .filter(peer -> !peer.equals(local.node()))
+                .forEach(peer -> transport.post(id, peer, new PeerMessage.Resigned(last.term()))));
+    }
+
+    /**
+     * Closes the log for good. A retired replica lingers before it is passivated, because the shard buffers all requests to
+     * a passivating entity, so they would not be forwarded.
+     */
+    private void stop(boolean retires) {
+        if (state instanceof Forwarding) {
+            if (!retires) {
+                actor.context().stop(actor.context().self());
             }
+            return;
         }
-    }
-
-    private Behavior<Command> onLogTerminated(Terminated terminated) {
-        if (terminated instanceof ChildFailed failed) {
-            local.progress().noteFailure(failed.getCause());
-        }
-        getContext().getSelf().tell(Signal.LOG_GONE);
-        return this;
-    }
-
-    private Behavior<Command> onRestartLog() {
-        state = new LogRestarting(state.resigned());
-        state.resigned().ifPresent(this::announceResignation);
-        startLog();
-        return this;
-    }
-
-    /**
-     * Retires the replica. Passivation is deferred until the replica has lingered, because the shard buffers all
-     * requests to a passivating entity, so they would not be forwarded.
-     */
-    private Behavior<Command> onRetire() {
-        return state instanceof Lingering ? this : stopFor(StopCause.RETIRE);
-    }
-
-    private Behavior<Command> onIdle() {
-        if (state.isRetired()) {
-            passivate.accept(getContext().getSelf());
-        }
-        return this;
-    }
-
-    private Behavior<Command> onStop() {
-        return state instanceof Lingering ? Behaviors.stopped() : stopFor(StopCause.STOP);
-    }
-
-    private Behavior<Command> stopFor(StopCause cause) {
-        if (state instanceof Stopping stopping) {
-            state = stopping.alsoFor(cause);
-            return this;
-        }
-        boolean isLogGone = state instanceof LogFailed;
-        var successor = requests.successor();
+        var forwarding = new Forwarding(requests.successor(), retires);
         replicas.remove(local);
-        var stopping = new Stopping(cause, successor, withdraw());
-        state = stopping;
-        requests.letSessionsWaitForPrimary();
-        requests.handleWaiting();
-        return isLogGone ? onLogStopped(stopping) : stopLogIfDone();
-    }
-
-    /**
-     * Stops the log. A retiring replica first waits for its outstanding batch: such a replica is rarely the primary, so
-     * the writes are usually returned and can be forwarded. A coordinator does not wait, because its batch may need
-     * locks from partitions that were removed with it.
-     */
-    private Behavior<Command> stopLogIfDone() {
-        if (state instanceof Stopping && !(state.isRetired() && requests.isProposing() && !id.isCoordinator())) {
-            getContext().stop(local.log());
-        }
-        return this;
-    }
-
-    /**
-     * Finishes stopping, now that the {@link ReplicaLog} actor has terminated. A retired replica lingers to forward
-     * requests.
-     */
-    private Behavior<Command> onLogStopped(Stopping stopping) {
-        // The replica may have become primary after it had been told to stop.
-        var resigned = withdraw();
+        tasks.cancelTimers();
+        closeLog(forwarding, this::abandon);
         // This node may stay reachable for several seconds, so the peers would not notice that their primary is gone.
-        resigned.ifPresent(this::announceResignation);
-        timers.cancelAll();
+        announceResignation();
+        requests.letSessionsWaitForPrimary();
+        if (retires) {
+            tasks.schedule(Timer.PASSIVATE, LINGER, actor::passivate);
+        } else {
+            // The requests in the mailbox are forwarded first.
+            local.actor().tell(Signal.STOP);
+        }
+    }
+
+    private void abandon(InFlightWrites inFlight) {
         // If a load has replaced the table, reject the writes that change nothing, instead of leaving their outcome
         // unknown. That would be wrong after a move: the next primary may still commit these entries, and would then
         // run the batches that the lanes have sent behind them.
         if (local.generation.isReplaced().getAsBoolean() && inFlight.areWithoutEffect()) {
             inFlight.respondAll(new Rejection(ErrorReason.STOPPING, removed()));
+        } else {
+            inFlight.respondAllUnknown("node " + local.node() + " stopped");
         }
-        requests.handleWaiting();
-        if (stopping.cause() != StopCause.RETIRE) {
-            return Behaviors.stopped();
-        }
-        state = new Lingering(stopping.successor());
-        timers.startSingleTimer(Signal.IDLE, LINGER);
-        return this;
     }
 
     private String removed() {
         return "the replica of " + id + " on " + local.node() + " was removed";
     }
 
-    private Behavior<Command> onPostStop() {
+    /** Called when the actor has stopped, for whatever reason. */
+    public void onStopped() {
+        boolean isRetired = state instanceof Forwarding forwarding && forwarding.isRetired();
         replicas.remove(local);
-        local.progress().withdraw();
-        local.electionTicket.setRunning(false);
-        requests.takeBackProposal(inFlight);
-        inFlight.respondAllUnknown("node " + local.node() + " stopped");
-        var message = state.isRetired() ? removed() : "node " + local.node() + " is stopping";
-
-        requests.rejectAll(ErrorReason.STOPPING, message);
+        tasks.close();
+        closeLog(new Forwarding(Optional.empty(), isRetired), this::abandon);
+        requests.rejectAll(ErrorReason.STOPPING, isRetired ? removed() : "node " + local.node() + " is stopping");
         requests.chargeWrites();
         local.cachedEntries.clear();
-        return this;
     }
 }

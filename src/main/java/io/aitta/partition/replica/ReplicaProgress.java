@@ -16,8 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * How far a replica has come, as other threads may know it: its {@link ReplicaStatus}, and the entries that its store
- * may show. The {@link ReplicaLog} actor writes it, except that the {@link Replica} actor withdraws the status and says
- * whether requests wait. Any thread may read it, or listen to it.
+ * may show. The replica's actor writes it. Any thread may read it, or listen to it.
  *
  * <p>All fields are volatile, so all threads see their changes in one order. The readers rely on these rules:
  *
@@ -26,8 +25,6 @@ import org.jspecify.annotations.Nullable;
  *       if {@link ReadGate} finds the lease both before and after it takes a snapshot, the snapshot is current.
  *   <li>{@link #beginApplying} precedes the change of the store. So {@link #newestIndex}, called after a read, covers
  *       all that the read has seen.
- *   <li>The log publishes, and then asks {@link #requestsWait}. The {@link Replica} actor sets that flag, and then reads
- *       the status. So at least one of them sees the other's write, and no request waits for progress that it has missed.
  * </ol>
  */
 public final class ReplicaProgress {
@@ -44,8 +41,6 @@ public final class ReplicaProgress {
 
     /** Whether the primary has offered a snapshot instead of entries, and nothing was applied or installed since. */
     private volatile boolean awaitsSnapshot;
-
-    private volatile boolean requestsWait;
 
     private volatile @Nullable String brokenInvariant;
 
@@ -104,11 +99,6 @@ public final class ReplicaProgress {
         return now != null && now.primary().isPresent() && now.quorumReachable();
     }
 
-    /** Whether requests wait in the {@link Replica} actor, so that the log must wake the actor after each step. */
-    boolean requestsWait() {
-        return requestsWait;
-    }
-
     /**
      * These listeners are called when entries were applied, and when the replica stops receiving entries or terminates.
      * They must not block.
@@ -154,17 +144,6 @@ public final class ReplicaProgress {
     void awaitSnapshot() {
         awaitsSnapshot = true;
         notifyListeners();
-    }
-
-    /** Says whether requests wait, and then returns {@link #raft}: the {@link Replica} actor's half of rule 3. */
-    @Nullable
-    Status statusFor(boolean hasWaitingRequests) {
-        requestsWait = hasWaitingRequests;
-        return raft();
-    }
-
-    void setRequestsWait(boolean requestsWait) {
-        this.requestsWait = requestsWait;
     }
 
     public void notifyListeners() {

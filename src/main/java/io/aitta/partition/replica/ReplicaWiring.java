@@ -14,15 +14,12 @@ import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
 
 /**
- * Builds the {@link Replica} actors of a node, and gives each of their parts the services that it needs. {@link LogWiring}
+ * Builds the replicas of a node, and gives each of their parts the services that it needs. {@link LogWiring}
  * does the same for their logs. The parts know neither record, which {@code LayersTest} enforces.
  */
 public record ReplicaWiring(
@@ -53,26 +50,23 @@ public record ReplicaWiring(
         return new ReplicaRoutes(self, placements, peers.health(), peers.refs());
     }
 
-    /** Nothing is created before the returned behavior starts. */
-    public Behavior<Replica.Command> replica(
-            PartitionId id, Consumer<ActorRef<Replica.Command>> passivate, Replica.LogFactory logs) {
-        Behavior<Replica.Command> replica = Behaviors.setup(context -> Behaviors.withTimers(timers -> {
-            var store = storage.store().replica(id);
-            var local = local(resources, self, id, context.getSelf(), store, Generation.of(id, placements), cluster);
-            return new Replica(
-                    context,
-                    timers,
-                    local,
-                    state -> requests(local, timers, state),
-                    passivate,
-                    (same, inFlight) -> watched(id, logs.create(local, inFlight)),
-                    resources.replicas(),
-                    peers.raft(),
-                    observers.metrics(),
-                    resources.counters(),
-                    observers.onPrimary());
-        }));
-        return watched(id, replica);
+    /** Starts a replica in an actor. */
+    public Replica replica(PartitionId id, ReplicaActor actor, Replica.LogFactory logs) {
+        var store = storage.store().replica(id);
+        var ref = Adapter.<Replica.Command>toTyped(actor.context().self());
+        var local = local(resources, self, id, ref, store, Generation.of(id, placements), cluster);
+        var tasks = new ActorTasks(actor.context());
+        return new Replica(
+                actor,
+                tasks,
+                local,
+                state -> requests(local, tasks, state),
+                logs,
+                resources.replicas(),
+                peers.raft(),
+                observers.metrics(),
+                resources.counters(),
+                observers.onPrimary());
     }
 
     static LocalReplica local(
@@ -115,8 +109,7 @@ public record ReplicaWiring(
                 resources.replicas()::noteSnapshotActivity);
     }
 
-    private WaitingRequests requests(
-            LocalReplica local, TimerScheduler<Replica.Command> timers, Supplier<ReplicaState> state) {
+    private WaitingRequests requests(LocalReplica local, ActorTasks timers, Supplier<ReplicaState> state) {
         var transactions = observers.metrics().transactions();
         var reads = new ReadQueue(
                 local, tuning.limits(), peers.refs(), storage.bulkReads(), resources.coldReads(), transactions);
@@ -130,9 +123,5 @@ public record ReplicaWiring(
                 resources.stalls(),
                 resources.participation());
         return new WaitingRequests(local, timers, state, reads, routes(), peers.health(), resources.clock(), flow);
-    }
-
-    private <T> Behavior<T> watched(PartitionId id, Behavior<T> actor) {
-        return WatchedActor.of(id, resources.stalls().stuck(), tuning.limits().executionNanos(), actor);
     }
 }

@@ -1,25 +1,20 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.Invariant;
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.kv.rows.ApplyStates;
-import io.aitta.partition.replica.ReplicaLog.CheckLocks;
+import io.aitta.partition.replica.ReplicaLog.AwaitWrites;
+import io.aitta.partition.replica.ReplicaLog.Batch;
 import io.aitta.partition.replica.ReplicaLog.Command;
 import io.aitta.partition.replica.ReplicaLog.ConnectionLost;
 import io.aitta.partition.replica.ReplicaLog.Decide;
-import io.aitta.partition.replica.ReplicaLog.Fetched;
 import io.aitta.partition.replica.ReplicaLog.Inspect;
-import io.aitta.partition.replica.ReplicaLog.KeepHistory;
 import io.aitta.partition.replica.ReplicaLog.Perform;
-import io.aitta.partition.replica.ReplicaLog.Propose;
 import io.aitta.partition.replica.ReplicaLog.Reachability;
-import io.aitta.partition.replica.ReplicaLog.ReadFailed;
-import io.aitta.partition.replica.ReplicaLog.ReceiveEntries;
 import io.aitta.partition.replica.ReplicaLog.ReportEnd;
-import io.aitta.partition.replica.ReplicaLog.Resume;
 import io.aitta.partition.replica.ReplicaLog.SplitIfDue;
-import io.aitta.partition.replica.ReplicaLog.WakeUp;
 import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.metrics.ReplicaMetrics;
@@ -37,11 +32,10 @@ import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
  * Turns the commands of a {@link ReplicaLog} that has started into inputs of {@link RaftNode}: batches of writes, admin
- * commands and checkpoints. Used only by that actor.
+ * commands and checkpoints. Used only by the replica's actor.
  */
 final class RunningLog {
     /**
@@ -56,7 +50,7 @@ final class RunningLog {
      */
     private static final long MAX_LOAD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private final ActorContext<Command> context;
+    private final BinlogWriter writer;
     private final PartitionId id;
     private final LocalReplicas replicas;
     private final LocalSplits splits;
@@ -75,7 +69,6 @@ final class RunningLog {
 
     RunningLog(
             LogContext log,
-            BinlogState state,
             RaftNode raft,
             RaftDriver driver,
             LocalReplicas replicas,
@@ -83,7 +76,7 @@ final class RunningLog {
             ClusterHealth health,
             WritePacer pacer,
             ReplicaMetrics metrics) {
-        this.context = log.actor();
+        this.writer = log.writer();
         this.id = log.local().id();
         this.replicas = replicas;
         this.splits = splits;
@@ -93,7 +86,7 @@ final class RunningLog {
         this.local = log.local();
         this.inFlight = log.inFlight();
         this.proposer = log.proposer();
-        this.state = state;
+        this.state = log.state();
         this.raft = raft;
         this.driver = driver;
     }
@@ -107,9 +100,9 @@ final class RunningLog {
     }
 
     /** @param input tells {@link RaftNode} whether to bootstrap or join its group */
-    LogAction enterGroup(Input input) {
+    void enterGroup(Input input) {
         splits.parentOf(id).ifPresent(from -> prepareElection(from.id()));
-        return driver.decide(input);
+        driver.decide(input);
     }
 
     /**
@@ -125,85 +118,48 @@ final class RunningLog {
         }
     }
 
-    LogAction run(Command command) {
-        if (command instanceof Propose propose) {
-            return propose(propose);
-        }
-        if (command instanceof Resume resume) {
-            resume.action().run();
-            return LogAction.DONE;
-        }
-        if (command instanceof WakeUp wakeUp) {
-            return driver.onWakeUp(wakeUp.dueNanos());
-        }
-        if (command instanceof ConnectionLost lost) {
-            proposer.forgetWaitersOf(lost.node());
-            return LogAction.DONE;
-        }
-        if (command instanceof CheckLocks) {
-            driver.checkLocks();
-            return LogAction.DONE;
-        }
-        if (command instanceof SplitIfDue) {
-            return driver.splitIfDue();
-        }
-        if (command instanceof Fetched fetched) {
-            return driver.onFetched(fetched);
-        }
-        if (command instanceof KeepHistory keep) {
-            return driver.keepHistory(keep);
-        }
-        if (command instanceof Decide decide && decide.input() instanceof Input.StoreFlushed flushed) {
-            proposer.evictIdleSessions();
-            return checkpoint(flushed);
-        }
-        if (command instanceof Inspect inspect) {
-            inspect.response().complete(report());
-            return LogAction.DONE;
-        }
-        if (command instanceof ReportEnd report) {
-            report.response()
-                    .complete(RunningReplicas.endsOf(
-                            id, local.store().applyState(), state.durable().log()));
-            return LogAction.DONE;
-        }
-        if (command instanceof Perform perform) {
-            return perform(perform);
-        }
-        if (command instanceof Reachability) {
-            var ready = raft.decide(inputOf(command), local.nowNanos());
-            return driver.carryOut(ready, this::publishLaggingPeers);
-        }
-        Invariant.checkKind(
-                command,
-                command instanceof Decide || command instanceof ReceiveEntries || command instanceof ReadFailed);
-        return driver.decide(inputOf(command));
+    boolean isWriting() {
+        return !writer.isAllDurable();
     }
 
-    private Input inputOf(Command command) {
+    void run(Command command) {
         if (command instanceof Decide decide) {
-            return decide.input();
+            if (decide.input() instanceof Input.StoreFlushed flushed) {
+                proposer.evictIdleSessions();
+                checkpoint(flushed);
+            } else {
+                driver.decide(decide.input());
+            }
+        } else if (command instanceof ConnectionLost lost) {
+            proposer.forgetWaitersOf(lost.node());
+        } else if (command instanceof SplitIfDue) {
+            driver.splitIfDue();
+        } else if (command instanceof Inspect inspect) {
+            inspect.response().complete(report());
+        } else if (command instanceof ReportEnd report) {
+            var ends = RunningReplicas.endsOf(
+                    id, local.store().applyState(), state.durable().log());
+            writer.afterWrites(() -> report.response().complete(ends));
+        } else if (command instanceof AwaitWrites await) {
+            writer.afterWrites(() -> await.response().complete(null));
+        } else if (command instanceof Perform perform) {
+            perform(perform);
+        } else if (command instanceof Reachability change) {
+            onReachability(change.node());
+        } else {
+            throw Invariant.unknownKind(command);
         }
-        if (command instanceof ReceiveEntries received) {
-            return received.messages().take();
-        }
-        if (command instanceof Reachability change) {
-            proposer.forgetWaitersOf(change.node());
-            // Read the current health, because it may have changed again since the message was sent.
-            return health.isConnected(change.node(), id)
-                    ? new Input.PeerReachable(change.node())
-                    : new Input.PeerUnreachable(change.node());
-        }
-        if (command instanceof ReadFailed failed) {
-            context.getLog().warn("Reading the binlog of {} from entry {} failed", id, failed.from(), failed.cause());
-            return new Input.LogRead(failed.peer(), List.of());
-        }
-        throw Invariant.unknownKind(command);
+    }
+
+    private void onReachability(NodeId node) {
+        proposer.forgetWaitersOf(node);
+        // Read the current health, because it may have changed again since the message was sent.
+        Input input = health.isConnected(node, id) ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node);
+        driver.carryOut(raft.decide(input, local.nowNanos()), this::publishLaggingPeers);
     }
 
     /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
-    private LogAction propose(Propose batch) {
-        var writes = batch.writes();
+    void propose(Batch batch) {
         var status = raft.status(local.nowNanos());
         var declined = raft.checkProposal()
                 .or(() -> proposer.mayEvaluate(status)
@@ -217,31 +173,26 @@ final class RunningLog {
                         : Optional.empty());
         if (declined.isPresent()) {
             proposer.onDeclined();
-            inFlight.decline(writes);
-            // Publish first, so that the parent sees the status that caused the batch to be declined.
-            driver.publish();
-            local.actor()
-                    .tell(new Replica.Returned(
-                            writes, declined.get().reason(), declined.get().message()));
-            return LogAction.DONE;
+            batch.source().onDeclined(declined.get());
+            return;
         }
         // Send this round's messages first, so that the responses to the previous entry do not wait for this
         // evaluation.
         Round.beforeSlowStep();
         var proposal = proposer.propose(batch, status).orElse(null);
         if (proposal == null) {
-            return LogAction.DONE;
+            return;
         }
+        batch.source().onEvaluated(proposal.rest());
         inFlight.propose(proposal);
         if (proposal.entry() == null) {
-            local.actor().tell(new Replica.Appended(List.of()));
-            return LogAction.DONE;
+            return;
         }
         metrics.expired(proposal.expiredKeys());
         pacer.proposed(proposal.entry().length, local.nowNanos());
         local.writeLimit().proposed(proposal.entry().length + History.ROW_OVERHEAD_BYTES, local.nowNanos());
         proposedNanos = local.nowNanos();
-        return driver.appendBatch(proposal.entry());
+        driver.appendBatch(proposal.entry());
     }
 
     /** Whether a load must wait for its slowest working replica, which would otherwise end up needing a snapshot. */
@@ -260,7 +211,7 @@ final class RunningLog {
                         id, local.node(), status, group, local.slowedFor().orElse(null)));
     }
 
-    private LogAction perform(Perform perform) {
+    private void perform(Perform perform) {
         var adminCommand = perform.adminCommand();
         var status = raft.status(local.nowNanos());
         boolean isForSurvivor = adminCommand instanceof ReplicaCommand.Recover;
@@ -271,17 +222,17 @@ final class RunningLog {
                             adminCommand,
                             local.node() + " is not primary in term " + adminCommand.term() + " but " + status.role()
                                     + " in term " + status.term())));
-            return LogAction.DONE;
+            return;
         }
         if (adminCommand instanceof ReplicaCommand.Transfer transfer && health.isStopping(transfer.target())) {
             // The orchestrator may have chosen the target before it learned that the target's node is stopping.
             perform.response().complete(Optional.of(new Declined(adminCommand, transfer.target() + " is stopping")));
-            return LogAction.DONE;
+            return;
         }
         if (adminCommand instanceof ReplicaCommand.SlowDown slowDown) {
             local.throttle.startOrExtend(slowDown.learner(), status, local.nowNanos());
             perform.response().complete(Optional.empty());
-            return LogAction.DONE;
+            return;
         }
         var ready = raft.decide(inputOf(adminCommand), local.nowNanos());
         // Here a Declined effect refers to the admin command, not to a write batch, so handle it separately.
@@ -290,7 +241,7 @@ final class RunningLog {
                 .map(Effect.Declined.class::cast)
                 .findFirst();
         declined.ifPresent(ready.effects()::remove);
-        return driver.carryOut(ready, () -> perform.response()
+        driver.carryOut(ready, () -> perform.response()
                 .complete(declined.map(why -> new Declined(adminCommand, why.message()))));
     }
 
@@ -314,7 +265,7 @@ final class RunningLog {
     }
 
     /** Takes a checkpoint, and trims the Raft log and the history as {@code BinlogRetention} has planned. */
-    private LogAction checkpoint(Input.StoreFlushed flushed) {
+    private void checkpoint(Input.StoreFlushed flushed) {
         var durable = state.durable();
         publishLaggingPeers();
         var ready = raft.decide(flushed, local.nowNanos());
@@ -325,10 +276,11 @@ final class RunningLog {
                 : LogIndex.min(flushed.trimTo(), flushed.index());
         var trimmed = state.history().trim(limit, local.nowMillis());
         if (trimmed.isPresent() && ready.events().isEmpty()) {
-            return new LogAction.Persist(List.of(trimmed.get()), () -> {});
+            writer.append(List.of(trimmed.get()), () -> {});
+        } else {
+            trimmed.ifPresent(ready.events()::add);
+            driver.carryOut(ready, () -> {});
         }
-        trimmed.ifPresent(ready.events()::add);
-        return driver.carryOut(ready);
     }
 
     private void publishLaggingPeers() {

@@ -49,7 +49,7 @@ public record RunningReplicas(LocalReplicas replicas, Participation participatio
         var response = new CompletableFuture<Map<PartitionId, ReplicaEnd>>();
         var replica = replicas.get(id);
         if (replica != null && replica.status().isPresent()) {
-            replica.log().tell(new ReplicaLog.ReportEnd(response));
+            replica.actor().tell(new ReplicaLog.ReportEnd(response));
         } else {
             response.complete(store.find(id)
                     .map(ReplicaStore::applyState)

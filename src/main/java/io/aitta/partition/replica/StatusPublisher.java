@@ -8,12 +8,10 @@ import io.aitta.raft.RaftNode;
 import io.aitta.raft.Status;
 import java.util.List;
 import java.util.OptionalLong;
-import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * Keeps the {@link ReplicaStatus}, by which other threads serve reads and route requests, consistent with
- * {@link RaftNode}. The log's parent, {@link Replica}, is told of changes that concern it. Used only by the
- * {@link ReplicaLog} actor.
+ * {@link RaftNode}. Used only by the replica's actor.
  */
 final class StatusPublisher {
     private final RaftNode raft;
@@ -22,7 +20,6 @@ final class StatusPublisher {
     private final LocalReplica local;
     private final ReplicaProgress progress;
     private final Proposer proposer;
-    private final ActorRef<ReplicaLog.Command> log;
 
     /** See {@link Open#transferBegunNanos}. */
     private long transferBegunNanos;
@@ -34,7 +31,6 @@ final class StatusPublisher {
         this.local = log.local();
         this.progress = local.progress();
         this.proposer = log.proposer();
-        this.log = log.actor().getSelf();
     }
 
     /** Revokes the lease for local readers before a message is sent that may make another replica primary. */
@@ -55,7 +51,7 @@ final class StatusPublisher {
 
     /**
      * Publishes a new primary immediately, so that waiting requests are forwarded before its first entry is on disk
-     * here. If this replica is the new primary, the {@link Replica} actor must know that before the peers do, because
+     * here. If this replica is the new primary, {@link Replica} must know that before the peers do, because
      * it has to tell them if the binlog fails now. A candidate publishes that it has no primary before it requests
      * votes: a peer that is about to discard its record of past votes relies on the published status.
      */
@@ -66,14 +62,9 @@ final class StatusPublisher {
                 && !primary.equals(published.primary())
                 && (primary.isPresent() || published.role() != Status.Role.PRIMARY)) {
             progress.publish(statusOf(raft.status(local.nowNanos())));
-            local.actor().tell(Replica.Signal.LOG_PROGRESSED);
         }
     }
 
-    /**
-     * Publishes the status. Wakes the {@link Replica} actor if requests wait there, or if something changed that
-     * affects routing.
-     */
     Status publish() {
         var before = progress.raft();
         var now = raft.status(local.nowNanos());
@@ -86,9 +77,6 @@ final class StatusPublisher {
         measureLearners(now);
         if (!local.snapshotReceivers().isEmpty()) {
             local.snapshotReceivers().update(peer -> matchOf(peer, now));
-        }
-        if (progress.requestsWait() || before == null || changes(before, now)) {
-            local.actor().tell(Replica.Signal.LOG_PROGRESSED);
         }
         if (before == null || !before.membership().equals(now.membership())) {
             reportUnreachable(now.membership().all());
@@ -126,17 +114,8 @@ final class StatusPublisher {
     private void reportUnreachable(List<NodeId> peers) {
         for (var peer : peers) {
             if (!peer.equals(local.node()) && !health.isConnected(peer, local.id())) {
-                log.tell(new ReplicaLog.Reachability(peer));
+                local.actor().tell(new ReplicaLog.Reachability(peer));
             }
         }
-    }
-
-    private static boolean changes(Status before, Status now) {
-        return before.role() != now.role()
-                || !before.term().equals(now.term())
-                || !before.primary().equals(now.primary())
-                || before.serving() != now.serving()
-                || before.quorumReachable() != now.quorumReachable()
-                || before.transferring() != now.transferring();
     }
 }

@@ -11,7 +11,7 @@ import io.aitta.kv.coordinator.Reconnaissance;
 import io.aitta.kv.coordinator.TurnSummary;
 import io.aitta.kv.coordinator.WaitingAttempt;
 import io.aitta.kv.rows.DecodedEntry;
-import io.aitta.partition.replica.ReplicaLog.Propose;
+import io.aitta.partition.replica.ReplicaLog.Batch;
 import io.aitta.partition.replica.flow.StuckReplicas;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.proto.record.v1.Outcome;
@@ -61,7 +61,7 @@ final class TurnProposer implements Proposer {
     private @Nullable Term term;
 
     /** The batch of the turn that is being evaluated; null once it has been sent to the log again. */
-    private @Nullable Propose held;
+    private @Nullable Batch held;
 
     /**
      * In the order in which the connections get their notices. Notices are only hints, so at most one batch's worth of
@@ -98,7 +98,7 @@ final class TurnProposer implements Proposer {
     }
 
     @Override
-    public Optional<Proposal> propose(Propose batch, Status status) {
+    public Optional<Proposal> propose(Batch batch, Status status) {
         var current = coordinatorFor(status);
         if (current.isIdle()) {
             var requests = batch.writes().stream()
@@ -165,11 +165,9 @@ final class TurnProposer implements Proposer {
 
     private void launch(Coordinator sender, WaitingAttempt attempt) {
         transport.threads().execute(() -> {
-            long nanos = stuck.watch(local.id(), context.limits.executionNanos(), () -> {
-                long beginNanos = System.nanoTime();
-                attempt.run(transport);
-                return System.nanoTime() - beginNanos;
-            });
+            long beginNanos = System.nanoTime();
+            stuck.watch(local.id(), context.limits.executionNanos(), () -> attempt.run(transport));
+            long nanos = System.nanoTime() - beginNanos;
             resume(sender, () -> local.cost().coordinated(nanos));
         });
     }

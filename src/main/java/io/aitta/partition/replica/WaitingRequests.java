@@ -1,16 +1,15 @@
 package io.aitta.partition.replica;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
-import io.aitta.partition.replica.Replica.Appended;
 import io.aitta.partition.replica.Replica.Read;
 import io.aitta.partition.replica.Replica.Request;
-import io.aitta.partition.replica.Replica.Returned;
-import io.aitta.partition.replica.Replica.Signal;
 import io.aitta.partition.replica.Replica.Write;
 import io.aitta.partition.replica.ReplicaState.Forwarding;
 import io.aitta.partition.replica.ReplicaState.Running;
@@ -32,7 +31,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Supplier;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * <p>All queues are bounded, and every queued request has a deadline. Requests that were not handed to the binlog are
  * rejected, never lost. Used only by the replica's actor.
  */
-final class WaitingRequests {
+final class WaitingRequests implements ReplicaLog.Source {
     /** The limits and the conditions of the node that make a request wait, or reject it. */
     record FlowControl(
             ReplicaLimits limits,
@@ -54,6 +52,13 @@ final class WaitingRequests {
             StallDetector stalls,
             Participation participation) {}
 
+    private enum Timer {
+        /** Runs while requests are waiting. */
+        TICK,
+        /** Ends the delay of the next batch. */
+        NEXT_BATCH
+    }
+
     private static final Duration TICK = Duration.ofMillis(20);
     /** After this many hops, requests pause before they are forwarded, because the nodes disagree about the primary. */
     private static final int HOPS_WITHOUT_PAUSE = 3;
@@ -64,7 +69,7 @@ final class WaitingRequests {
     private final NodeClock clock;
     private final FlowControl flow;
     private final LocalReplica local;
-    private final TimerScheduler<Replica.Command> timers;
+    private final ActorTasks timers;
     private final Supplier<ReplicaState> lifecycle;
     private final WriteQueue writes;
     private final QueueMemory.Account writeMemory;
@@ -73,11 +78,14 @@ final class WaitingRequests {
     /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
     private final Pipelining pipelining = new Pipelining(this::roundTripToMajorityNanos);
 
-    /** The batch that is being written to the binlog; null if there is none. */
+    /** The batch that the log has neither evaluated nor declined yet; null if there is none. */
     private @Nullable List<Write> proposing;
-    /** The number of batches that were sent to the current {@link ReplicaLog} actor. */
-    private long proposed;
-
+    /** The size of the last batch, which is charged until its entry is durable. */
+    private long proposedBytes;
+    /** Whether the log has declined a batch during the current message. The next message tries again. */
+    private boolean isDeclined;
+    /** Whether nothing waits and no memory is charged, as is usual on a secondary. */
+    private boolean isIdle = true;
     /**
      * The time at which {@link WritePacer} lets the waiting batch be proposed; empty if no batch is waiting. Once set,
      * the time is never postponed, or busy partitions could starve this partition.
@@ -89,7 +97,7 @@ final class WaitingRequests {
 
     WaitingRequests(
             LocalReplica local,
-            TimerScheduler<Replica.Command> timers,
+            ActorTasks timers,
             Supplier<ReplicaState> lifecycle,
             ReadQueue reads,
             ReplicaRoutes routes,
@@ -125,20 +133,20 @@ final class WaitingRequests {
                             : "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
                                     + " bytes waiting");
         }
-        handleWaiting();
+        isIdle = false;
     }
 
     /** Charges the writes that are queued, or on their way into the binlog, to the node's heap budget. */
     void chargeWrites() {
-        writeMemory.set(writes.bytes() + proposingBytes());
+        if (!isLogBusy()) {
+            proposedBytes = 0;
+        }
+        writeMemory.set(writes.bytes() + proposedBytes);
     }
 
-    private long proposingBytes() {
-        long bytes = 0;
-        for (var write : proposing == null ? List.<Write>of() : proposing) {
-            bytes += write.bytes();
-        }
-        return bytes;
+    private boolean isLogBusy() {
+        return proposing != null
+                || lifecycle.get() instanceof Running running && running.log().isBusy();
     }
 
     /**
@@ -155,12 +163,12 @@ final class WaitingRequests {
         }
     }
 
-    /** Proposes the next batch of the waiting writes, or arranges for the end of their delay. */
-    private void proposeUnlessDelayed(Status status) {
+    /** Proposes the next batch of the waiting writes, or arranges for the end of their delay. Returns whether it has proposed. */
+    private boolean proposeUnlessDelayed(Status status) {
         var rejection = flow.participation().writeRejection();
         if (rejection.isPresent() && status.role() == Status.Role.PRIMARY && !id.equals(PartitionId.META)) {
             writes.drain(write -> write.reject(ErrorReason.DISK_STALLED, rejection.get()));
-            return;
+            return false;
         }
         var delay = delayByLog(status);
         if (delay == null) {
@@ -169,20 +177,18 @@ final class WaitingRequests {
             delay = delayByPacing(now);
             if (delay == null) {
                 propose(now);
-                return;
+                return true;
             }
         }
         switch (delay.resumer()) {
-            // handleWaiting() has asked the log to report its progress, and starts the tick.
-            case LOG_PROGRESS ->
-                Invariant.check(
-                        proposing != null || local.progress().requestsWait(),
-                        "a write waits for progress that the log will not report");
+            // handleWaiting() runs after each message, and starts the tick.
+            case LOG_PROGRESS -> {}
             // The responses to the lease request also carry the clocks of the other nodes.
             case LEASE_RENEWAL -> renewLease();
             case TIMER -> scheduleNextBatch();
             default -> throw Invariant.broken("a replica's queue cannot resume a write after %s", delay);
         }
+        return false;
     }
 
     /** Why the log takes no batch now; null if it does. */
@@ -190,7 +196,7 @@ final class WaitingRequests {
         if (status.role() != Status.Role.PRIMARY || status.transferring()) {
             return WriteDelay.NO_PRIMARY;
         }
-        if (proposing != null || !mayProposeNext(status)) {
+        if (isDeclined || isLogBusy() || !mayProposeNext(status)) {
             return WriteDelay.LOG_BUSY;
         }
         if (local.isPrefetchingSessions) {
@@ -215,11 +221,11 @@ final class WaitingRequests {
     }
 
     private void scheduleNextBatch() {
-        if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
+        if (!timers.isScheduled(Timer.NEXT_BATCH)) {
             long now = local.nowNanos();
             long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, local.throttle.nextBatchAtNanos(now) - now);
             pauseNanos = Math.max(pauseNanos, local.writeLimit().delayNanos(now));
-            timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(Math.max(1, pauseNanos)));
+            timers.schedule(Timer.NEXT_BATCH, Duration.ofNanos(Math.max(1, pauseNanos)), () -> {});
         }
     }
 
@@ -236,8 +242,16 @@ final class WaitingRequests {
         throttle.onBatchProposed(now);
         pipelining.sent(now);
         proposing = batch;
-        proposed++;
-        local.log().tell(new ReplicaLog.Propose(batch, mostOperations));
+        proposedBytes = 0;
+        for (var write : batch) {
+            proposedBytes += write.bytes();
+        }
+        onReady(new ReplicaLog.Batch(batch, mostOperations, this));
+    }
+
+    @Override
+    public void onReady(ReplicaLog.Batch batch) {
+        ((Running) lifecycle.get()).log().propose(batch);
     }
 
     /**
@@ -263,36 +277,26 @@ final class WaitingRequests {
                 : flow.roundTrips().nanosToMajority(now.membership().voters());
     }
 
-    void onAppended(Appended appended) {
+    @Override
+    public void onEvaluated(List<Write> rest) {
         proposing = null;
-        writes.putBack(appended.rest());
-        handleWaiting();
+        writes.putBack(rest);
     }
 
-    void onReturned(Returned returned) {
-        proposing = null;
-        if (returned.reason() == Effect.Reason.NO_QUORUM) {
-            returned.writes().forEach(write -> write.reject(ErrorReason.NO_QUORUM, returned.message()));
-        } else {
-            writes.putBack(returned.writes());
+    @Override
+    public void onDeclined(Effect.Declined why) {
+        isDeclined = true;
+        if (why.reason() == Effect.Reason.NO_QUORUM) {
+            requireNonNull(proposing).forEach(write -> write.reject(ErrorReason.NO_QUORUM, why.message()));
+            proposing = null;
         }
-        handleWaiting();
+        takeBackBatch();
     }
 
-    /** Whether a batch was sent to {@link ReplicaLog}, and has been neither appended nor returned yet. */
-    boolean isProposing() {
-        return proposing != null;
-    }
-
-    /** Resets {@link #proposed}, because a new {@link ReplicaLog} actor counts its batches from zero. */
-    void onLogStarted() {
-        proposed = 0;
-    }
-
-    /** Requeues the proposed writes that the log did not process. The other writes have completed or are in flight. */
-    void takeBackProposal(InFlightWrites inFlight) {
+    /** Requeues the batch that the log has not evaluated, if there is one. */
+    void takeBackBatch() {
         if (proposing != null) {
-            writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());
+            writes.putBack(proposing);
         }
         proposing = null;
     }
@@ -301,9 +305,7 @@ final class WaitingRequests {
 
     void onRead(Read read) {
         reads.onRead(read);
-        if (!reads.isEmpty()) {
-            handleWaiting();
-        }
+        isIdle &= reads.isEmpty();
     }
 
     /** See {@link ReadQueue#letSessionsWaitForPrimary}. */
@@ -326,7 +328,9 @@ final class WaitingRequests {
 
     /** Handles the waiting writes and reads that can be handled now. */
     void handleWaiting() {
-        handleWaiting(false);
+        if (!isIdle) {
+            handleWaiting(false);
+        }
     }
 
     /**
@@ -340,7 +344,8 @@ final class WaitingRequests {
             chargeWrites();
             return;
         }
-        var status = local.progress().statusFor(waitsForLog());
+        isDeclined = false;
+        var status = local.progress().raft();
         reads.serveSessions();
         var stall = flow.stalls().stall();
         if (stall.isPresent()) {
@@ -350,24 +355,17 @@ final class WaitingRequests {
         } else if (status == null) {
             // The topology may still name this node as primary. Correcting the topology takes a write to _meta, so if
             // this is the replica of _meta, writes must still be forwarded.
-            (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
+            (local.isStarting() ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
         } else if (!(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
         }
         local.gauges().setQueuedWrites(writes.count());
         chargeWrites();
-        local.progress().setRequestsWait(waitsForLog());
-        if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
-            timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK);
+        boolean isEmpty = reads.isEmpty() && writes.isEmpty();
+        isIdle = isEmpty && proposedBytes == 0 && proposing == null;
+        if (!isEmpty && !timers.isScheduled(Timer.TICK)) {
+            timers.schedule(Timer.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK, this::onTick);
         }
-    }
-
-    /**
-     * Whether the log must report its progress to this actor. Waiting writes need no report while a batch is being
-     * proposed, because the log's response to that batch resumes them.
-     */
-    private boolean waitsForLog() {
-        return !reads.isEmpty() || !writes.isEmpty() && proposing == null;
     }
 
     private void handleWaiting(Status status, boolean ticked) {
@@ -392,8 +390,10 @@ final class WaitingRequests {
             // that takes seconds, so forward to the new primary as soon as the topology names it.
             primaryByTopology().ifPresent(primary -> forward(primary, ticked));
         }
-        if (!writes.isEmpty()) {
-            proposeUnlessDelayed(status);
+        // A batch that has only polls takes no entry, so the log is free for the next one.
+        boolean mayPropose = true;
+        while (mayPropose && !writes.isEmpty()) {
+            mayPropose = proposeUnlessDelayed(status);
         }
     }
 
@@ -403,14 +403,14 @@ final class WaitingRequests {
         if (rejection.isPresent()) {
             reads.rejectAtExpiry(ErrorReason.DISK_STALLED, rejection.get());
         } else if (writes.isEmpty()
-                && proposing == null
+                && !isLogBusy()
                 && local.appliedIndex() >= status.lastIndex().value()) {
             // If the write finds no memory, the next tick tries again.
             writes.offer(ProposerContext.emptyWrite(local.nowNanos()), writeMemory::admits);
         }
     }
 
-    void onTick() {
+    private void onTick() {
         leaseWanted = false;
         long now = local.nowNanos();
         var message = "partition " + id + " had no primary in time";

@@ -4,9 +4,9 @@
  * {@code RunningLog} and {@code RaftDriver}, which append the writes, and {@code RaftEffects}, which applies them.
  * {@link io.aitta.partition.replica.host.ReplicaHost} starts and removes replicas.
  *
- * <p>This package has the actors of one replica, and what other threads see of them: {@code LocalReplicas} finds a
- * {@code LocalReplica}, whose {@code ReadGate} serves reads by the {@code ReplicaStatus} that the log has published. The
- * actors use these subpackages, which do not depend on this package:
+ * <p>This package has what runs in the actor of one replica, and what other threads see of it: {@code LocalReplicas} finds a
+ * {@code LocalReplica}, whose {@code ReadGate} serves reads by the {@code ReplicaStatus} that the log has published. A
+ * replica uses these subpackages, which do not depend on this package:
  *
  * <ul>
  *   <li>{@code requests}: what can be asked of a partition.
@@ -20,7 +20,7 @@
  * <p>These subpackages use the replicas, and this package does not depend on them:
  *
  * <ul>
- *   <li>{@code host}: starting and stopping the replicas of a node.
+ *   <li>{@code host}: the actors, and starting and stopping the replicas of a node.
  *   <li>{@code remote}: the transport of requests between nodes.
  *   <li>{@code reads}: scans, counts and changes.
  *   <li>{@code retention}: checkpoints, and the removal of old entries.
@@ -30,9 +30,8 @@
  * once, and {@code ReplicaWiring}, {@code LogWiring} and {@code HostWiring} hand them out. Outside the package
  * {@code node}, no other class may know these four.
  *
- * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
- * {@code Replica} keeps batching, rejecting and forwarding requests meanwhile, and tells the other replicas when the
- * journal fails.
+ * <p>A replica is one event-sourced actor. It keeps batching, rejecting and forwarding requests while it replays or writes
+ * its binlog ({@code BinlogWriter}), and after its log has failed. Only Raft's inputs may have to wait ({@code LogInbox}).
  *
  * <p>The log entry of a large operation is one row of the journal, whatever its size. Nothing else is sent to a
  * secondary until the secondary has acknowledged that entry. A large outcome stays in the store, in the row of its

@@ -16,10 +16,12 @@
  *       assembles an inbound connection, and run {@code ListenersTest} and {@code PortFuzzTest}.
  *   <li>{@code ClusterReachability}: the public events do not say which member cannot reach another. Check that
  *       subscribers to all cluster events still get the internal one, which Pekko's split brain resolver uses too.
- *   <li>{@code EventSourcing}: the Java API cannot turn off the publishing of events. Check whether it can now.
  *   <li>{@code LenientFailureDetector}: the public interface does not tell a detector which member it monitors. Check
  *       that the registry still calls {@code setAddress}.
  *   <li>{@code QuarantineListener}: only remoting reports a quarantine. Run {@code QuarantineListenerTest}.
+ *   <li>{@code RestartablePersistentActor}: a persistent actor recovers as soon as it starts, stashes its commands meanwhile,
+ *       and is stopped if the journal fails. Compare it with the new release's {@code Eventsourced}, and run
+ *       {@code ShellSimulationTest}.
  *   <li>{@code SilentShutdown}: no API stops a member without telling the others. Run {@code InProcessClusterIT}.
  * </ul>
  *

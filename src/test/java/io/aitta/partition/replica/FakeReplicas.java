@@ -10,7 +10,6 @@ import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.requests.Placements;
-import io.aitta.partition.replica.snapshot.SnapshotTarget;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.NodeClock;
@@ -110,8 +109,12 @@ public final class FakeReplicas {
             PartitionId partition,
             ActorRef<Replica.Command> front,
             ReplicaStore store) {
-        var replica = create(self, partition, front, store, node);
-        replica.logStarted(TestInbox.<ReplicaLog.Command>create().getRef());
+        var replica = create(
+                self,
+                partition,
+                front != null ? front : TestInbox.<Replica.Command>create().getRef(),
+                store,
+                node);
         replica.changes().open(store instanceof FakeReplicaStore binlog ? binlog : new FakeReplicaStore());
         node.replicas().add(replica);
         return replica;
@@ -124,11 +127,6 @@ public final class FakeReplicas {
     /** Withdraws the status, as a replica does when its binlog has failed. */
     public static void withdraw(LocalReplica replica) {
         replica.progress().withdraw();
-    }
-
-    /** Returns the target of a snapshot fetch that tells {@code log} what it would tell the replica's log. */
-    public static SnapshotTarget target(LocalReplica replica, ActorRef<ReplicaLog.Command> log) {
-        return new IncomingSnapshot.Target(replica, log);
     }
 
     public static void moved(LocalReplica replica) {

@@ -17,7 +17,6 @@ import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.StallDetector;
-import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
@@ -182,8 +181,7 @@ public final class LiveNode implements AutoCloseable {
                         () -> ClusterFacts.UNKNOWN,
                         BulkReader.NONE,
                         observers,
-                        logs -> HostWiring.entities(
-                                new LogWiring(logs.node(), logs.router(), setup.publications(logs.publications()))),
+                        logs -> new LogWiring(logs.node(), logs.router(), setup.publications(logs.publications())),
                         bug -> {}));
         router = plane.router();
         wiring = plane.wiring();

@@ -113,7 +113,7 @@ class LoadSimulationTest {
     @Test
     void reachesEverySituation() {
         var seeds = LongStream.concat(
-                        LongStream.of(113, 101, 104, 27, 105, 111, 116), LongStream.range(100, 100 + MAX_TO_FIND))
+                        LongStream.of(4, 113, 101, 104, 27, 105, 111, 116), LongStream.range(100, 100 + MAX_TO_FIND))
                 .iterator();
         var missing = EnumSet.allOf(Situation.class);
         while (!missing.isEmpty() && seeds.hasNext()) {

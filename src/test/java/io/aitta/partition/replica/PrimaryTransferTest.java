@@ -77,10 +77,9 @@ class PrimaryTransferTest {
         });
         writeAtOnce(old, "first");
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
-        // The log is busy, so both messages wait in this order. The role moves when the second write is acknowledged.
-        // A client's write would wait until the first one is committed.
+        // The actor is busy, so both messages wait in this order. The role moves when the second write is acknowledged.
         var second = Requests.write(1, false, 20_000, replica.actor().unsafeUpcast(), 0, List.of(set("second")));
-        replica.log().tell(new ReplicaLog.Propose(List.of(second), 1));
+        replica.actor().tell(second);
         replica.decide(new Input.TransferPrimary(Optional.empty()));
         proceed.release();
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();

@@ -2,13 +2,14 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.host.HostWiring;
+import io.aitta.partition.replica.host.TestEntity;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.raft.Input;
+import io.aitta.storage.journal.NoBinlogs;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import java.lang.reflect.Proxy;
@@ -16,8 +17,6 @@ import java.time.Duration;
 import java.util.Optional;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
  * The real read path of a node for one partition: its router, its replica's actor and its bulk reads. There is no Raft:
@@ -35,7 +34,7 @@ public final class ReadingNode {
     private final PartitionId partition;
     private final ReplicaWiring wiring;
     private volatile ReplicaStore rows;
-    private volatile ActorRef<Replica.Command> entity;
+    private volatile TestEntity entity;
 
     public ReadingNode(
             NodeId id,
@@ -46,7 +45,7 @@ public final class ReadingNode {
             ActorTestKit kit) {
         this.kit = kit;
         this.partition = partition;
-        ReplicaRefs refs = (asked, node) -> node.equals(id) ? entity::tell : others.of(asked, node);
+        ReplicaRefs refs = (asked, node) -> node.equals(id) ? entity.ref()::tell : others.of(asked, node);
         var bulkReads = FakeReplicas.bulkReads(resources, new ScanSettings(Duration.ofSeconds(30), 2), kit.system());
         router = FakeReplicas.router(id, resources, placements, refs, bulkReads, health, kit.system());
         // A replica's actor asks the store only for its rows.
@@ -59,26 +58,25 @@ public final class ReadingNode {
                 placements,
                 () -> ClusterFacts.UNKNOWN,
                 new ReplicaWiring.Tuning(null, bound -> 0, limits, null),
-                new ReplicaWiring.Storage(store, null, bulkReads),
+                new ReplicaWiring.Storage(store, new NoBinlogs(), bulkReads),
                 new ReplicaWiring.Peers(health, refs, null, null),
                 new ReplicaWiring.Observers((same, term) -> {}, ReplicaMetrics.none()));
-        entity = kit.spawn(new HostWiring(wiring).absent(partition, ref -> {}, null));
+        entity = TestEntity.spawn(kit, wiring, partition, null);
     }
 
     /** Receives the partition's requests on this node. */
     public ActorRef<Replica.Command> entity() {
-        return entity;
+        return entity.ref();
     }
 
     public LocalReplica hold(ReplicaStore store) {
         rows = store;
-        Behavior<ReplicaLog.Command> log = Behaviors.receiveMessage(message -> {
+        var log = new FakeLog(message -> {
             if (message.equals(new ReplicaLog.Decide(new Input.ConfirmLease()))) {
                 onLeaseRequest.run();
             }
-            return Behaviors.same();
         });
-        entity = kit.spawn(wiring.replica(partition, ref -> {}, (local, writes) -> log));
+        entity = TestEntity.spawn(kit, wiring, partition, (actor, local, writes) -> log);
         var replica = kit.createTestProbe()
                 .awaitAssert(
                         Duration.ofSeconds(20), Duration.ofMillis(1), () -> Optional.ofNullable(replicas.get(partition))
@@ -89,7 +87,7 @@ public final class ReadingNode {
 
     public void drop() {
         var stopping = entity;
-        entity = kit.spawn(new HostWiring(wiring).absent(partition, ref -> {}, null));
-        kit.stop(stopping, Duration.ofSeconds(20));
+        entity = TestEntity.spawn(kit, wiring, partition, null);
+        stopping.stop();
     }
 }

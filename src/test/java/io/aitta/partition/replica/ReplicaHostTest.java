@@ -205,8 +205,8 @@ class ReplicaHostTest {
         OfflineJournal.drop(dir.resolve("n2").resolve("journal"), ReplicaLog.persistenceId(Statuses.N2, Q));
         startN2();
         n2.await("a replica", () -> n2.replicas.get(Q) != null);
-        var log = n2.replicas.get(Q).log();
-        n2.kit.createTestProbe().expectTerminated(log, Duration.ofSeconds(20));
+        n2.await("its log has failed", () -> !n2.replicas.get(Q).isStarting());
+        assertThat(n2.resources.corruption().isFound()).isTrue();
         assertThat(n2.status(Q)).isEmpty();
 
         assignments.give(Q, Statuses.N1);
@@ -219,12 +219,15 @@ class ReplicaHostTest {
     void aStoreThatIsAheadOfTheBinlogIsFlushedBeforeTheBinlogReliesOnIt() {
         n2.write(Q, "k", new byte[] {1});
         var status = n2.status(Q).orElseThrow();
-        var log = n2.replicas.get(Q).log();
         n2.store
                 .replica(Q)
                 .skip(status.lastIndex().next().value(), status.lastTerm().value(), status.membership());
-        Adapter.toClassic(log).tell(Kill.getInstance(), ActorRef.noSender());
-        n2.await("begun again", () -> n2.replicas.get(Q).log() != log && n2.isPrimary(Q));
+        n2.replicas.get(Q).actor().tell(new Replica.Task(() -> {
+            throw new IllegalStateException("the log fails, as the test wants it");
+        }));
+        n2.await("begun again", () -> n2.status(Q)
+                .filter(now -> now.serving() && now.term().isNewerThan(status.term()))
+                .isPresent());
 
         LiveFiles.copy(dir.resolve("n2"), dir.resolve("power-cut"));
         endN2();
@@ -289,7 +292,7 @@ class ReplicaHostTest {
     }
 
     private void change(Change change) {
-        n1.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
+        n1.replicas.get(P).actor().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
         boolean added = change instanceof Change.AddLearner;
         n1.await("the change", () -> n1.status(P).orElseThrow().membership().contains(Statuses.N2) == added);
     }

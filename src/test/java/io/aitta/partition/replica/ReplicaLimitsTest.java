@@ -50,7 +50,7 @@ class ReplicaLimitsTest extends LiveGroup {
         second.review();
         first.replicas
                 .get(P)
-                .log()
+                .actor()
                 .tell(new ReplicaLog.Decide(new Input.ChangeMembership(new Input.Change.AddLearner(Statuses.N2))));
         first.write(P, "first", new byte[10]);
         second.await("n2 follows", () -> reached(second) > 1 && reached(second) == reached(first));
@@ -229,7 +229,7 @@ class ReplicaLimitsTest extends LiveGroup {
             var report = old.replicas.get(P).report().join().orElseThrow();
             return report.peers().get(target.id).match().equals(report.last());
         });
-        old.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
+        old.replicas.get(P).actor().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
         target.await("it is elected", () -> target.status(P)
                 .filter(status -> status.role() == Status.Role.PRIMARY)
                 .isPresent());

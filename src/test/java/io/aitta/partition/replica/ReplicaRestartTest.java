@@ -49,8 +49,12 @@ class ReplicaRestartTest extends LiveGroup {
 
     @Test
     void aPrimaryWhoseStoreLacksACommittedEntryPublishesNoLease() {
-        var earlier = replica.store().applyState();
-        afterNextEntry(() -> replica.store().stage().install(earlier));
+        var staging = replica.store().stage();
+        try (var earlier = replica.store().view()) {
+            staging.write(earlier.next(null, 1 << 20));
+            var applyState = earlier.applyState();
+            afterNextEntry(() -> staging.install(applyState));
+        }
         expectRestartAfter(() -> n1.write(P, "lost", VALUE));
         assertThat(n1.read(P, "lost", ReadLevel.STRONG)).isEqualTo(VALUE);
     }
@@ -65,16 +69,17 @@ class ReplicaRestartTest extends LiveGroup {
     }
 
     private void expectRestartAfter(Runnable trigger) {
-        var log = replica.log();
-        var otherLog = n1.replicas.get(OTHER).log();
+        var term = n1.status(P).orElseThrow().term();
+        var otherTerm = n1.status(OTHER).orElseThrow().term();
         trigger.run();
-        n1.await("it is primary with a new log", () -> {
-            var now = n1.replicas.get(P);
-            return now != null && now.log() != log && n1.isPrimary(P);
-        });
+        n1.await("it is primary again", () -> n1.status(P)
+                .filter(status -> status.serving() && status.term().isNewerThan(term))
+                .isPresent());
+        assertThat(n1.replicas.get(P)).isSameAs(replica);
+        assertThat(replica.progress().brokenInvariant()).isPresent();
         n1.write(P, "after", VALUE);
         n1.write(OTHER, "after", VALUE);
-        assertThat(n1.replicas.get(OTHER).log()).isSameAs(otherLog);
+        assertThat(n1.status(OTHER).orElseThrow().term()).isEqualTo(otherTerm);
         assertThat(n1.resources.corruption().isFound()).isFalse();
     }
 }

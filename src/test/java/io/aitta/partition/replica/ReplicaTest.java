@@ -7,6 +7,7 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
@@ -17,6 +18,7 @@ import io.aitta.kv.Seals;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.host.ReplicaHost;
+import io.aitta.partition.replica.host.TestEntity;
 import io.aitta.partition.replica.remote.RequestTransport;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
@@ -35,6 +37,7 @@ import io.aitta.raft.Membership;
 import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
+import io.aitta.storage.journal.NoBinlogs;
 import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
@@ -53,17 +56,15 @@ import java.util.stream.IntStream;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.cluster.sharding.ShardRegion;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests the front of the replica on n1. The test itself takes the place of the binlog. */
+/** Tests how the replica on n1 handles requests. The test itself takes the place of the log. */
 class ReplicaTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(
-            ConfigFactory.parseString("aitta.replica-dispatcher { type = Dispatcher, executor = fork-join-executor }")
-                    .withFallback(ConfigFactory.defaultReference()));
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.defaultReference());
 
     private volatile LongSupplier nanos = System::nanoTime;
     private final NodeResources resources =
@@ -76,7 +77,7 @@ class ReplicaTest {
     private volatile boolean isPrimaryReachable = true;
 
     private volatile Set<NodeId> stalled = Set.of();
-    private final TestProbe<ReplicaLog.Command> log = KIT.createTestProbe();
+    private final TestProbe<Object> log = KIT.createTestProbe();
     private static final ReplicaLog.Command FAIL = new ReplicaLog.Reachability(N1);
     private static final ReplicaLog.Command HANG = new ReplicaLog.Reachability(N2);
     private static final ReplicaLog.Command MARK = new ReplicaLog.Reachability(N3);
@@ -84,9 +85,10 @@ class ReplicaTest {
 
     private final TestProbe<Sent> transport = KIT.createTestProbe();
     private final TestProbe<Replica.Command> forwarded = KIT.createTestProbe();
-    private final TestProbe<ActorRef<Replica.Command>> passivated = KIT.createTestProbe();
     private final TestProbe<Replica.Response> requester = KIT.createTestProbe();
+    private TestEntity entity;
     private ActorRef<Replica.Command> front;
+    private ReplicaLog.Batch lastBatch;
     private LocalReplica local;
     private long transferBegunNanos;
     private InFlightWrites inFlight;
@@ -116,7 +118,7 @@ class ReplicaTest {
                 () -> ClusterFacts.UNKNOWN,
                 new ReplicaWiring.Tuning(
                         null, bound -> 0, new ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)::toNanos), null),
-                new ReplicaWiring.Storage(new OneReplica(store), null, null),
+                new ReplicaWiring.Storage(new OneReplica(store), new NoBinlogs(), null),
                 new ReplicaWiring.Peers(
                         new FakeHealth() {
                             @Override
@@ -139,25 +141,25 @@ class ReplicaTest {
                                 N1, resources, (to, batch) -> transport.getRef().tell(new Sent(to, batch.envelopes()))),
                         null),
                 new ReplicaWiring.Observers((partition, term) -> {}, ReplicaMetrics.none()));
-        front = KIT.spawn(wiring.replica(PARTITION, ref -> passivated.getRef().tell(ref), (replica, writes) -> {
+        entity = TestEntity.spawn(KIT, wiring, PARTITION, (actor, replica, writes) -> {
             inFlight = writes;
             local = replica;
-            return Behaviors.receiveMessage(message -> {
+            return new FakeLog(message -> {
                 if (message == FAIL) {
                     throw new IllegalStateException("the binlog fails, as the test wants it");
                 }
                 log.getRef().tell(message);
                 if (message == HANG) {
-                    hanging.await();
+                    Uninterruptibles.awaitUninterruptibly(hanging);
                 }
-                return Behaviors.same();
             });
-        }));
+        });
+        front = entity.ref();
     }
 
     @AfterEach
     void end() {
-        KIT.stop(front);
+        entity.stop();
     }
 
     // ---- writes -------------------------------------------------------------------------------------------------
@@ -174,7 +176,7 @@ class ReplicaTest {
         write(2, false);
         write(1, false);
         log.expectNoMessage(Duration.ofMillis(50));
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         assertThat(proposed()).containsExactly("2/0", "2/1", "3/0");
     }
 
@@ -198,11 +200,11 @@ class ReplicaTest {
         propose();
         write(1, false);
         write(2, false);
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         var batch = propose().writes();
         write(1, false);
 
-        front.tell(new Replica.Appended(batch.subList(1, 2)));
+        evaluated(batch.subList(1, 2));
 
         assertThat(proposed()).containsExactly("3/0", "3/1", "4/0");
     }
@@ -248,7 +250,7 @@ class ReplicaTest {
         var first = propose();
         assertThat(first.writes()).extracting(Replica.Write::correlation).containsExactly(1L);
         assertThat(first.mostOperations()).isEqualTo(4);
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         assertThat(proposed()).containsExactly("3/0", "3/1");
     }
 
@@ -256,10 +258,11 @@ class ReplicaTest {
     void declinedWritesAreForwarded() {
         becomes(Statuses.primary(N1, 1));
         write(1, false);
-        var declined = propose().writes();
+        var source = propose().source();
         // The log reports the new primary before it returns the writes that it did not take.
         becomes(Statuses.secondaryOf(N2, 1));
-        front.tell(new Replica.Returned(declined, Effect.Reason.NOT_PRIMARY, "not primary"));
+        front.tell(new Replica.Task(
+                () -> source.onDeclined(new Effect.Declined(Effect.Reason.NOT_PRIMARY, "not primary"))));
         assertThat(forwarded.expectMessageClass(Replica.Write.class).hops()).isEqualTo(1);
     }
 
@@ -293,7 +296,7 @@ class ReplicaTest {
         assertThat(proposed()).containsExactly("2/0", "2/1");
 
         resources.disks().heard(N3, DiskSpace.ENOUGH);
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         front.tell(Requests.write(3, false, 30_000, requester.getRef(), 0, List.of(set)));
         assertThat(proposed()).containsExactly("3/0");
     }
@@ -385,7 +388,7 @@ class ReplicaTest {
         requester.expectMessageClass(Replica.ReadValues.class);
         becomes(Statuses.secondaryOf(N2, 1));
         write(1, false);
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         forwarded.expectMessageClass(Replica.Write.class);
         assertThat(List.copyOf(resources.counters().primaryTransfers())).isEmpty();
     }
@@ -406,7 +409,7 @@ class ReplicaTest {
         front.tell(Replica.Signal.RETIRE);
         write(1, false);
         forwarded.expectMessageClass(Replica.Write.class);
-        assertThat(passivated.receiveMessage()).isEqualTo(front);
+        expectPassivation();
         assertThat(Duration.ofNanos(System.nanoTime() - before)).isGreaterThanOrEqualTo(Duration.ofMillis(200));
         write(1, false);
         forwarded.expectMessageClass(Replica.Write.class);
@@ -433,9 +436,9 @@ class ReplicaTest {
         inFlight.propose(new Proposer.Proposal(
                 new byte[0], List.of(new Proposer.Evaluated(propose().writes().get(0), 0, outcomes)), List.of(), 0));
         inFlight.accepted(new LogIndex(2), new Term(1));
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         front.tell(Replica.Signal.RETIRE);
-        passivated.receiveMessage();
+        expectPassivation();
         front.tell(Replica.Signal.STOP);
         return requester.expectMessageClass(Replica.Settled.class).response();
     }
@@ -443,24 +446,24 @@ class ReplicaTest {
     /** {@link ReplicaHost} found no replica that it had to stop first. */
     @Test
     void aReplicaWhoseRemovalBeganWhileItWasStartedRetiresByItself() {
-        KIT.stop(front);
+        entity.stop();
         replicas.leaving().add(PARTITION);
         begin();
-        assertThat(passivated.receiveMessage()).isEqualTo(front);
+        expectPassivation();
         assertThat(replicas.get(PARTITION)).isNull();
     }
 
     @Test
     void aRetiringReplicaStopsAtOnceIfItsNodeStops() {
         becomes(Statuses.secondaryOf(N2, 1));
-        // The log cannot stop before the replica has received both messages.
-        local.log().tell(HANG);
+        // Both messages are in the mailbox before the replica handles one.
+        local.actor().tell(HANG);
         log.expectMessage(HANG);
         front.tell(Replica.Signal.RETIRE);
         front.tell(Replica.Signal.STOP);
         hanging.countDown();
         log.expectTerminated(front);
-        passivated.expectNoMessage(Duration.ofMillis(10));
+        entity.shard().expectNoMessage(Duration.ofMillis(10));
     }
 
     @Test
@@ -538,7 +541,7 @@ class ReplicaTest {
     }
 
     private void failLog() {
-        local.log().tell(FAIL);
+        local.actor().tell(FAIL);
     }
 
     @Test
@@ -549,12 +552,12 @@ class ReplicaTest {
         read(ReadLevel.STRONG);
         read(ReadLevel.STRONG);
         for (int i = 0; i < 1_000; i++) {
-            front.tell(Replica.Signal.LOG_PROGRESSED);
+            front.tell(Replica.Signal.WAKE);
         }
         // This read is served at once, when the replica has handled everything before it.
         read(ReadLevel.EVENTUAL);
         requester.expectMessageClass(Replica.ReadValues.class);
-        local.log().tell(MARK);
+        local.actor().tell(MARK);
         long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - before);
         int asked = 0;
         for (var message = log.receiveMessage(); message != MARK; message = log.receiveMessage()) {
@@ -577,7 +580,7 @@ class ReplicaTest {
         local.throttle.onLag(OptionalLong.of(1_000), System.nanoTime());
         write(1, false);
         assertThat(proposed()).containsExactly("1/0");
-        front.tell(new Replica.Appended(List.of()));
+        evaluated(List.of());
         becomes(with(Membership.ofVoters(N1, N2, N3, learner)));
         assertThat(local.slowedFor()).isEmpty();
     }
@@ -597,7 +600,7 @@ class ReplicaTest {
         becomes(Statuses.secondaryOf(N2, 10));
         read(new ReadLevel.Session(10));
         store.reach(10);
-        front.tell(Replica.Signal.LOG_PROGRESSED);
+        front.tell(Replica.Signal.WAKE);
         assertThat(requester.expectMessageClass(Replica.ReadValues.class).index())
                 .isEqualTo(10);
         forwarded.expectNoMessage(Duration.ZERO);
@@ -620,7 +623,7 @@ class ReplicaTest {
         read(new ReadLevel.Session(10));
         requester.expectNoMessage(Duration.ofMillis(50));
         store.reach(10);
-        front.tell(Replica.Signal.LOG_PROGRESSED);
+        front.tell(Replica.Signal.WAKE);
         assertThat(requester.expectMessageClass(Replica.ReadValues.class).index())
                 .isEqualTo(10);
     }
@@ -752,7 +755,7 @@ class ReplicaTest {
         nanos = () -> now;
         read(new ReadLevel.Session(10));
         store.reach(10);
-        front.tell(Replica.Signal.LOG_PROGRESSED);
+        front.tell(Replica.Signal.WAKE);
         expectUnreadable();
 
         becomes(Statuses.primary(N1, 9));
@@ -788,7 +791,7 @@ class ReplicaTest {
         // The third read does not fit. Its rejection shows that the replica has received the other requests.
         IntStream.range(0, 3).forEach(i -> read(ReadLevel.STRONG));
         assertThat(rejection().reason()).isEqualTo(ErrorReason.OVERLOADED);
-        KIT.stop(front);
+        entity.stop();
         for (int i = 0; i < 3; i++) {
             assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
         }
@@ -801,7 +804,7 @@ class ReplicaTest {
             transferBegunNanos = System.nanoTime();
         }
         local.progress().publish(new ReplicaStatus.Open(status, Long.MAX_VALUE, false, false, transferBegunNanos));
-        front.tell(Replica.Signal.LOG_PROGRESSED);
+        front.tell(Replica.Signal.WAKE);
     }
 
     private static Status transferring() {
@@ -845,14 +848,25 @@ class ReplicaTest {
         front.tell(Requests.read(level, 30_000, requester.getRef(), 77, 0, FakeStore.gets("k")));
     }
 
-    private ReplicaLog.Propose propose() {
+    private void expectPassivation() {
+        entity.shard().expectMsgClass(Duration.ofSeconds(60), ShardRegion.Passivate.class);
+    }
+
+    /** Ends the last batch, as the log does when it has made an entry of it. */
+    private void evaluated(List<Replica.Write> rest) {
+        var source = lastBatch.source();
+        front.tell(new Replica.Task(() -> source.onEvaluated(rest)));
+    }
+
+    private ReplicaLog.Batch propose() {
         var message = log.receiveMessage();
         // A read that waits for the lease asks again every 20 ms, so a slow machine leaves such requests behind.
         while (message.equals(new ReplicaLog.Decide(new Input.ConfirmLease()))) {
             message = log.receiveMessage();
         }
-        assertThat(message).isInstanceOf(ReplicaLog.Propose.class);
-        return (ReplicaLog.Propose) message;
+        assertThat(message).isInstanceOf(ReplicaLog.Batch.class);
+        lastBatch = (ReplicaLog.Batch) message;
+        return lastBatch;
     }
 
     private List<String> proposed() {

@@ -1,9 +1,11 @@
 package io.aitta.partition.replica;
 
+import com.google.common.collect.BiMap;
+import com.google.common.collect.HashBiMap;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.coordinator.Reconnaissance;
-import io.aitta.partition.replica.host.HostWiring;
+import io.aitta.partition.replica.host.ReplicaActors;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.sim.VirtualProcess;
 import java.util.ArrayList;
@@ -11,17 +13,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
+import org.apache.pekko.actor.AbstractActor;
+import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.ActorSystem;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.BehaviorSignalInterceptor;
-import org.apache.pekko.actor.typed.PostStop;
-import org.apache.pekko.actor.typed.Props;
-import org.apache.pekko.actor.typed.Signal;
-import org.apache.pekko.actor.typed.TypedActorContext;
-import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.actor.Props;
+import org.apache.pekko.cluster.sharding.ShardRegion;
 
 /** Takes the place of Cluster Sharding in a {@link ShellProcess}, and plants the bugs of proposers. */
 final class ShellEntities implements ReplicaHost.Entities {
@@ -30,15 +26,14 @@ final class ShellEntities implements ReplicaHost.Entities {
     private final VirtualProcess virtual;
     private final ActorSystem system;
     private final Set<PartitionId> leaving;
-    private final Map<PartitionId, ActorRef<Replica.Command>> entities = new HashMap<>();
-
-    /** The messages that wait for the start, or for the end of a passivation. */
-    private final Map<PartitionId, List<Replica.Command>> buffered = new TreeMap<>();
-
-    private int passivations;
+    private final List<Envelope> early = new ArrayList<>();
 
     /** Null until {@link #start}. */
-    private ReplicaHost.EntityFactory factory;
+    private ActorRef shard;
+
+    private record Envelope(PartitionId partition, Replica.Command message) {}
+
+    private record Stopped(PartitionId partition) {}
 
     ShellEntities(ShellWorld world, NodeId id, VirtualProcess virtual, ActorSystem system, Set<PartitionId> leaving) {
         this.world = world;
@@ -49,19 +44,17 @@ final class ShellEntities implements ReplicaHost.Entities {
     }
 
     @Override
-    public void start(ReplicaHost.EntityFactory given) {
-        factory = given;
-        for (var partition : List.copyOf(buffered.keySet())) {
-            buffered.remove(partition).forEach(message -> tell(partition, message));
-        }
+    public void start(ReplicaActors actors) {
+        shard = system.actorOf(Props.create(Shard.class, () -> new Shard(actors)), "shard");
+        early.forEach(envelope -> shard.tell(envelope, ActorRef.noSender()));
     }
 
     @Override
     public void tell(PartitionId partition, Replica.Command message) {
-        if (factory == null || buffered.containsKey(partition)) {
-            buffered.computeIfAbsent(partition, first -> new ArrayList<>()).add(message);
+        if (shard == null) {
+            early.add(new Envelope(partition, message));
         } else {
-            entities.computeIfAbsent(partition, this::startEntity).tell(message);
+            shard.tell(new Envelope(partition, message), ActorRef.noSender());
         }
     }
 
@@ -70,11 +63,12 @@ final class ShellEntities implements ReplicaHost.Entities {
         return id.value().equals("n1") ? Reconnaissance.TRIES : 0;
     }
 
-    /** The real entities, with the simulator's proposers. */
-    ReplicaHost.EntityFactory factoryOf(LogWiring wiring) {
-        Replica.LogFactory logs = (local, inFlight) -> {
+    /** The real logs, with the simulator's proposers. */
+    Replica.LogFactory logsOf(LogWiring wiring) {
+        return (actor, local, inFlight) -> {
             var partition = local.id();
-            var log = wiring.create(
+            var log = wiring.open(
+                    actor,
                     local,
                     inFlight,
                     proposing -> partition.isCoordinator()
@@ -82,49 +76,61 @@ final class ShellEntities implements ReplicaHost.Entities {
                             : new FaultyProposer(proposing, wiring.node(), world.planted));
             // A planted bug must be found by its consequences, and not only by an invariant.
             return world.planted == ShellBug.NONE
-                    ? InvariantWatch.around(log, broken -> world.failed(partition + " on " + id + ": " + broken))
+                    ? new InvariantWatch(log, local, broken -> world.failed(partition + " on " + id + ": " + broken))
                     : log;
         };
-        return (partition, passivate) -> new HostWiring(wiring.node()).absent(partition, passivate, logs);
     }
 
-    private ActorRef<Replica.Command> startEntity(PartitionId of) {
-        String name = of.table() + "-" + of.tableEpoch() + "-" + of.partition()
-                + (passivations == 0 ? "" : "-" + passivations);
-        var front = factory.create(of, ref -> passivate(of));
-        var props = Props.empty().withDispatcherFromConfig(Replica.DISPATCHER);
-        return Adapter.spawn(system, Behaviors.intercept(() -> stopListener(of), front), "replica-" + name, props);
-    }
+    private final class Shard extends AbstractActor {
+        private final ReplicaActors actors;
+        private final BiMap<PartitionId, ActorRef> entities = HashBiMap.create();
+        /** The messages that wait for the end of a passivation. */
+        private final Map<PartitionId, List<Envelope>> buffered = new HashMap<>();
 
-    /** Stops a replica that has moved away. Other idle entities stay. */
-    private void passivate(PartitionId of) {
-        if (leaving.contains(of) && buffered.putIfAbsent(of, new ArrayList<>()) == null) {
-            entities.get(of).tell(Replica.Signal.STOP);
+        Shard(ReplicaActors actors) {
+            this.actors = actors;
         }
-    }
 
-    /** Not a death watch: the host watches too, and Pekko notifies watchers in the order of their random ids. */
-    private BehaviorSignalInterceptor<Replica.Command> stopListener(PartitionId of) {
-        return new BehaviorSignalInterceptor<>() {
-            @Override
-            public Behavior<Replica.Command> aroundSignal(
-                    TypedActorContext<Replica.Command> context, Signal signal, SignalTarget<Replica.Command> target) {
-                if (signal instanceof PostStop) {
-                    virtual.execute(() -> onStopped(of));
-                }
-                return target.apply(context, signal);
+        @Override
+        public Receive createReceive() {
+            return receiveBuilder()
+                    .match(Envelope.class, this::deliver)
+                    .match(
+                            ShardRegion.Passivate.class,
+                            passivate -> passivate(entities.inverse().get(getSender())))
+                    .match(Stopped.class, stopped -> onStopped(stopped.partition()))
+                    .build();
+        }
+
+        private void deliver(Envelope envelope) {
+            var partition = envelope.partition();
+            if (buffered.containsKey(partition)) {
+                buffered.get(partition).add(envelope);
+                return;
             }
-        };
-    }
-
-    /** Ends the simulation if the front of the replica has failed, because only the next request would restart it. */
-    private void onStopped(PartitionId of) {
-        var waiting = buffered.remove(of);
-        if (waiting == null) {
-            throw world.failed("the front of the replica on " + id + " has stopped");
+            if (!entities.containsKey(partition)) {
+                var entity = getContext().actorOf(actors.props(() -> {}), actors.nameOf(partition));
+                entities.put(partition, getContext().watchWith(entity, new Stopped(partition)));
+            }
+            entities.get(partition).tell(envelope.message(), ActorRef.noSender());
         }
-        passivations++;
-        entities.remove(of);
-        waiting.forEach(message -> tell(of, message));
+
+        /** Stops a replica that has moved away. Other idle entities stay. */
+        private void passivate(PartitionId of) {
+            if (of != null && leaving.contains(of) && buffered.putIfAbsent(of, new ArrayList<>()) == null) {
+                entities.get(of).tell(Replica.Signal.STOP, ActorRef.noSender());
+            }
+        }
+
+        /** A failure of the log must only restart the actor, or the requests in its mailbox would be lost. */
+        private void onStopped(PartitionId of) {
+            var waiting = buffered.remove(of);
+            if (waiting == null) {
+                world.failed("the actor of " + of + " on " + id + " has stopped");
+                return;
+            }
+            entities.remove(of);
+            waiting.forEach(this::deliver);
+        }
     }
 }

@@ -198,7 +198,7 @@ final class ShellProcess {
                 () -> ClusterFacts.UNKNOWN,
                 BulkReader.NONE,
                 observers,
-                entities::factoryOf,
+                entities::logsOf,
                 bug -> world.failed(id + "'s lane: " + bug));
     }
 

@@ -354,6 +354,11 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         }
     }
 
+    /** The number of tasks that all nodes have run. */
+    long tasks() {
+        return tasks;
+    }
+
     boolean isQuiet() {
         return isQuiet;
     }

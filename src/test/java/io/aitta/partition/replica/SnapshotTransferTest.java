@@ -303,7 +303,7 @@ class SnapshotTransferTest implements LiveNode.Setup {
     }
 
     private void change(PartitionId partition, Change change, boolean isMemberThen) {
-        n1.replicas.get(partition).log().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
+        n1.replicas.get(partition).actor().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
         n1.await(
                 "the change",
                 () -> n1.status(partition).orElseThrow().membership().contains(Statuses.N2) == isMemberThen);

@@ -93,7 +93,7 @@ class UnseenMovesTest {
         int before = primaryTransfers().size();
         from.await("transferred", () -> {
             if (from.isPrimary(P)) {
-                from.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(to.id))));
+                from.replicas.get(P).actor().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(to.id))));
             }
             return to.isPrimary(P);
         });
@@ -107,7 +107,7 @@ class UnseenMovesTest {
         primary.await("removed", () -> {
             primary.replicas
                     .get(P)
-                    .log()
+                    .actor()
                     .tell(new ReplicaLog.Decide(new Input.ChangeMembership(new Input.Change.Remove(other.id))));
             return !primary.status(P).orElseThrow().membership().contains(other.id);
         });

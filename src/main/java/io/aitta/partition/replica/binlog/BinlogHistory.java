@@ -11,12 +11,14 @@ import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.journal.EventRow;
 import io.aitta.storage.journal.History;
 import io.aitta.storage.journal.JournalException;
+import io.aitta.storage.journal.JournalFormatException;
 import io.aitta.storage.rocksdb.Corruption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * Reads the entries of a {@link History} from the journal. It is the only reader of a binlog's entries. It finds an entry by
@@ -60,6 +62,16 @@ public final class BinlogHistory implements ChangeLog.Source {
     public static BinlogHistory of(History history, Binlogs binlogs, String persistenceId, Corruption corruption) {
         return new BinlogHistory(
                 history, (from, to, maxBytes) -> binlogs.read(persistenceId, from, to, maxBytes), corruption);
+    }
+
+    /** Decodes records of the journal, and reports those that are corrupt. */
+    public static <T> T decoding(Corruption corruption, Supplier<T> decoder) {
+        try {
+            return decoder.get();
+        } catch (JournalFormatException failure) {
+            corruption.check("the journal", failure);
+            throw failure;
+        }
     }
 
     @Override
@@ -152,7 +164,7 @@ public final class BinlogHistory implements ChangeLog.Source {
             long readTo = lastRow;
             for (var row : page) {
                 readTo = row.sequenceNumber();
-                for (var entry : BinlogAdapters.decoding(corruption, () -> History.entriesIn(row))) {
+                for (var entry : decoding(corruption, () -> History.entriesIn(row))) {
                     found.add(new EntryInRow(entry, readTo));
                 }
             }

@@ -21,7 +21,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -97,10 +96,10 @@ public final class StuckReplicas {
      *
      * @param limitNanos the execution time limit
      */
-    public <T> T watch(PartitionId partition, LongSupplier limitNanos, Supplier<T> handler) {
+    public void watch(PartitionId partition, LongSupplier limitNanos, Runnable handler) {
         tasks.put(Thread.currentThread(), new Task(partition, limitNanos));
         try {
-            return handler.get();
+            handler.run();
         } finally {
             var last = tasks.remove(Thread.currentThread());
             if (last != null) {

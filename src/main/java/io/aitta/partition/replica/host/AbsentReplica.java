@@ -1,22 +1,19 @@
 package io.aitta.partition.replica.host;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.ActorTasks;
 import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaActor;
+import io.aitta.partition.replica.ReplicaLog;
 import io.aitta.partition.replica.ReplicaRoutes;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.apache.pekko.actor.typed.javadsl.Receive;
-import org.apache.pekko.actor.typed.javadsl.StashBuffer;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Receives the requests for a partition whose replica is not running on this node. The senders have an older or newer
@@ -24,7 +21,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * request waits until {@link ReplicaHost} starts the replica. Otherwise it is rejected, and the sender may try another
  * node.
  */
-final class AbsentReplica extends AbstractBehavior<Replica.Command> {
+final class AbsentReplica {
     /** The maximum number of requests waiting for the replica to start. */
     static final int WAITING = 1_000;
 
@@ -33,67 +30,62 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     /** The interval at which waiting requests are retried. */
     private static final Duration TICK = Duration.ofMillis(50);
 
+    private enum Timer {
+        RETRY,
+        PASSIVATE
+    }
+
     private final PartitionId id;
+    private final ReplicaActor actor;
     private final StartPolicy policy;
     private final ReplicaRoutes routes;
     private final NodeClock clock;
-    private final Consumer<ActorRef<Replica.Command>> passivate;
-    private final Behavior<Replica.Command> replica;
-    private final StashBuffer<Replica.Command> waiting;
-    private final TimerScheduler<Replica.Command> timers;
+    private final ActorTasks timers;
 
-    /** @param replica what this actor becomes when the replica may start */
-    AbsentReplica(
-            ActorContext<Replica.Command> context,
-            TimerScheduler<Replica.Command> timers,
-            PartitionId id,
-            StartPolicy policy,
-            ReplicaRoutes routes,
-            NodeClock clock,
-            Consumer<ActorRef<Replica.Command>> passivate,
-            Behavior<Replica.Command> replica,
-            StashBuffer<Replica.Command> waiting) {
-        super(context);
-        this.replica = replica;
+    private List<Replica.Request> waiting = new ArrayList<>();
+
+    AbsentReplica(PartitionId id, ReplicaActor actor, StartPolicy policy, ReplicaRoutes routes, NodeClock clock) {
         this.id = id;
+        this.actor = actor;
         this.policy = policy;
         this.routes = routes;
         this.clock = clock;
-        this.passivate = passivate;
-        this.waiting = waiting;
-        this.timers = timers;
-        context.setReceiveTimeout(IDLE, Replica.Signal.IDLE);
+        this.timers = new ActorTasks(actor.context());
     }
 
-    @Override
-    public Receive<Replica.Command> createReceive() {
-        return newReceiveBuilder()
-                .onMessage(Replica.Request.class, this::onRequest)
-                .onMessageEquals(Replica.Signal.WAKE, this::onWake)
-                .onMessageEquals(Replica.Signal.TICK, () -> waiting.unstashAll(this))
-                .onMessageEquals(Replica.Signal.IDLE, this::onIdle)
-                .onMessageEquals(Replica.Signal.STOP, this::onStop)
-                // The replica was removed, so ignore everything except requests.
-                .onAnyMessage(other -> this)
-                .build();
-    }
-
-    private Behavior<Replica.Command> onWake() {
-        if (!policy.mayBegin(id)) {
-            return this;
+    /** Ignores the messages for a log, because the replica was removed. */
+    void handle(Replica.Command command) {
+        if (command instanceof Replica.Request request) {
+            onRequest(request);
+        } else if (command instanceof Replica.Task task) {
+            task.action().run();
+        } else if (command == Replica.Signal.STOP) {
+            actor.context().stop(actor.context().self());
+        } else {
+            Invariant.checkKind(command, command instanceof Replica.Signal || command instanceof ReplicaLog.Command);
         }
-        getContext().cancelReceiveTimeout();
-        return waiting.unstashAll(replica);
+        timers.schedule(Timer.PASSIVATE, IDLE, actor::passivate);
     }
 
-    private Behavior<Replica.Command> onRequest(Replica.Request request) {
+    /** Returns the waiting requests, for the replica that takes over. */
+    List<Replica.Request> end() {
+        timers.cancelTimers();
+        return takeWaiting();
+    }
+
+    private List<Replica.Request> takeWaiting() {
+        var taken = waiting;
+        waiting = new ArrayList<>();
+        return taken;
+    }
+
+    private void onRequest(Replica.Request request) {
         var target = target();
         if (request.hops() < Replica.MAX_HOPS && target.isPresent()) {
             request.forward(routes.of(id, target.get()));
         } else {
             keepOrReject(request);
         }
-        return this;
     }
 
     /**
@@ -110,25 +102,19 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
             policy.rejectUnexpected(id, request);
         } else if (request.isLate(now) || now - request.sinceNanos() > IDLE.toNanos()) {
             rejectAsNotStarted(request);
-        } else if (waiting.isFull()) {
+        } else if (waiting.size() >= WAITING) {
             request.reject(
                     ErrorReason.OVERLOADED, WAITING + " requests wait for the replica of " + id + " to be started");
         } else {
-            waiting.stash(request);
-            if (!timers.isTimerActive(Replica.Signal.TICK)) {
-                timers.startSingleTimer(Replica.Signal.TICK, TICK);
+            waiting.add(request);
+            if (!timers.isScheduled(Timer.RETRY)) {
+                timers.schedule(Timer.RETRY, TICK, () -> takeWaiting().forEach(this::onRequest));
             }
         }
     }
 
-    private Behavior<Replica.Command> onIdle() {
-        passivate.accept(getContext().getSelf());
-        return this;
-    }
-
-    private Behavior<Replica.Command> onStop() {
-        waiting.forEach(request -> rejectAsNotStarted((Replica.Request) request));
-        return Behaviors.stopped();
+    void onStopped() {
+        end().forEach(this::rejectAsNotStarted);
     }
 
     private void rejectAsNotStarted(Replica.Request request) {

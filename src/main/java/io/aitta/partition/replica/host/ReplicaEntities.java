@@ -4,30 +4,28 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaLog;
 import io.aitta.partition.replica.remote.RequestTransport;
 import io.aitta.platform.health.ClusterHealth;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
-import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.Props;
-import org.apache.pekko.cluster.sharding.typed.ClusterShardingSettings;
-import org.apache.pekko.cluster.sharding.typed.ShardingEnvelope;
-import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
-import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
-import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
-import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
+import org.apache.pekko.cluster.sharding.ClusterSharding;
+import org.apache.pekko.cluster.sharding.ClusterShardingSettings;
+import org.apache.pekko.cluster.sharding.ShardRegion;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Replicas as entities of Cluster Sharding. There is one shard for each node, named by the node's id and allocated to
- * that node alone ({@link OwnNodeAllocation}); an entity is named {@code NODE|PARTITION}. Thread-safe.
+ * that node alone ({@link OwnNodeAllocation}); an entity is named by its persistence id, {@code NODE|PARTITION}. Thread-safe.
  */
 public final class ReplicaEntities implements ReplicaHost.Entities {
-    private static final EntityTypeKey<Replica.Command> TYPE = EntityTypeKey.create(Replica.Command.class, "replica");
+    private static final String TYPE = "replica";
     private static final char SEPARATOR = '|';
+
+    private record Envelope(String entityId, Replica.Command message) {}
 
     private final ActorSystem<?> system;
     private final NodeId self;
@@ -35,11 +33,11 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
 
     /** The messages that have arrived before the region was started, in order. */
     @GuardedBy("this")
-    private final List<ShardingEnvelope<Replica.Command>> early = new ArrayList<>();
+    private final List<Envelope> early = new ArrayList<>();
 
     /** This node's shard region; null until {@link #start} has been called. */
     @GuardedBy("this")
-    private @Nullable ActorRef<ShardingEnvelope<Replica.Command>> region;
+    private @Nullable ActorRef region;
 
     private volatile boolean hasShard;
 
@@ -56,11 +54,11 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
      */
     @Override
     public synchronized void tell(PartitionId partition, Replica.Command message) {
-        var envelope = new ShardingEnvelope<>(entityId(partition, self), message);
+        var envelope = new Envelope(ReplicaLog.persistenceId(self, partition), message);
         if (region == null) {
             early.add(envelope);
         } else {
-            region.tell(envelope);
+            region.tell(envelope, ActorRef.noSender());
         }
     }
 
@@ -83,54 +81,40 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
     }
 
     @Override
-    public void start(ReplicaHost.EntityFactory factory) {
-        var sharding = ClusterSharding.get(system);
-        started(sharding.init(Entity.of(TYPE, entity -> {
-                    int separator = entity.getEntityId().indexOf(SEPARATOR);
-                    var node = new NodeId(entity.getEntityId().substring(0, separator));
-                    if (!node.equals(self)) {
-                        throw new IllegalStateException(
-                                "replica " + entity.getEntityId() + " was sent to node " + self);
-                    }
-                    hasShard = true;
-                    var partition = PartitionId.parse(entity.getEntityId().substring(separator + 1));
-                    Consumer<ActorRef<Replica.Command>> passivate =
-                            actor -> entity.getShard().tell(new ClusterSharding.Passivate<>(actor));
-                    return factory.create(partition, passivate);
-                })
-                .withMessageExtractor(new Extractor())
-                .withAllocationStrategy(
-                        new OwnNodeAllocation(Cluster.get(system).selfMember().address(), health))
-                .withSettings(ClusterShardingSettings.create(system))
-                .withStopMessage(Replica.Signal.STOP)
-                .withEntityProps(Props.empty().withDispatcherFromConfig(Replica.DISPATCHER))));
+    public void start(ReplicaActors actors) {
+        var classic = system.classicSystem();
+        started(ClusterSharding.get(classic)
+                .start(
+                        TYPE,
+                        actors.props(() -> hasShard = true),
+                        ClusterShardingSettings.create(classic),
+                        new Extractor(),
+                        new OwnNodeAllocation(Cluster.get(system).selfMember().address(), health),
+                        Replica.Signal.STOP));
     }
 
-    private synchronized void started(ActorRef<ShardingEnvelope<Replica.Command>> ref) {
+    private synchronized void started(ActorRef ref) {
         region = ref;
-        early.forEach(ref::tell);
+        early.forEach(envelope -> ref.tell(envelope, ActorRef.noSender()));
         early.clear();
     }
 
-    private static String entityId(PartitionId partition, NodeId node) {
-        return node.value() + SEPARATOR + partition.encoded();
-    }
-
-    private static final class Extractor
-            extends ShardingMessageExtractor<ShardingEnvelope<Replica.Command>, Replica.Command> {
+    private static final class Extractor implements ShardRegion.MessageExtractor {
+        /** Null for a message that is not for an entity, as Pekko expects. */
         @Override
-        public String entityId(ShardingEnvelope<Replica.Command> envelope) {
-            return envelope.entityId();
+        public @Nullable String entityId(Object message) {
+            return message instanceof Envelope envelope ? envelope.entityId() : null;
         }
 
         @Override
-        public String shardId(String entityId) {
+        public String shardId(Object message) {
+            String entityId = ((Envelope) message).entityId();
             return entityId.substring(0, entityId.indexOf(SEPARATOR));
         }
 
         @Override
-        public Replica.Command unwrapMessage(ShardingEnvelope<Replica.Command> envelope) {
-            return envelope.message();
+        public Object entityMessage(Object message) {
+            return ((Envelope) message).message();
         }
     }
 }

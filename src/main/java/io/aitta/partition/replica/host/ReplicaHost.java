@@ -18,9 +18,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.function.Consumer;
 import org.apache.pekko.actor.CoordinatedShutdown;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -61,17 +59,10 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     /** Runs the actors of this node's replicas, one for each partition. Thread-safe. */
     public interface Entities {
         /** Must be called once. Earlier messages wait for this call. */
-        void start(EntityFactory factory);
+        void start(ReplicaActors actors);
 
         /** Sends a message to the partition's actor, which is started if necessary. */
         void tell(PartitionId partition, Replica.Command message);
-    }
-
-    /** Creates the behavior of a partition's actor on this node. */
-    @FunctionalInterface
-    public interface EntityFactory {
-        /** @param passivate asks for {@link Replica.Signal#STOP}, and has later messages to the actor buffered */
-        Behavior<Replica.Command> create(PartitionId partition, Consumer<ActorRef<Replica.Command>> passivate);
     }
 
     public sealed interface Command {}
@@ -151,7 +142,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             LocalSplits splits,
             StartPolicy policy,
             Entities entities,
-            EntityFactory factory) {
+            ReplicaActors actors) {
         super(context);
         this.node = node;
         this.replicas = replicas;
@@ -170,7 +161,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         // A replica that has failed is started again.
         replicas.onRemoved(id -> self.tell(Review.INSTANCE));
         replicas.onSlotsChanged(() -> self.tell(Review.INSTANCE));
-        entities.start(factory);
+        entities.start(actors);
         context.getSelf().tell(Review.INSTANCE);
     }
 
@@ -222,7 +213,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         replicas.all().stream()
                 .filter(LocalReplica::isPrimary)
                 .filter(primary -> splits.due(primary.id(), primary.slots()).isPresent())
-                .forEach(primary -> primary.log().tell(ReplicaLog.SplitIfDue.INSTANCE));
+                .forEach(primary -> primary.actor().tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
         awaitsStarts = false;
         queued.clear();

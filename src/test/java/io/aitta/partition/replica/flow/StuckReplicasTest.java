@@ -84,10 +84,7 @@ class StuckReplicasTest {
     }
 
     private void inMessage(Runnable handler) {
-        stuck.watch(P, () -> TimeLimit.DEFAULT_NANOS, () -> {
-            handler.run();
-            return null;
-        });
+        stuck.watch(P, () -> TimeLimit.DEFAULT_NANOS, handler);
     }
 
     private boolean isStuckAfter(int seconds, long cpuNanosPerSecond) {

@@ -15,7 +15,6 @@ import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.ReplicaLog;
 import io.aitta.partition.replica.ShellSnapshots;
 import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.partition.transport.FakeTransport;
@@ -24,18 +23,22 @@ import io.aitta.platform.health.FakeHealth;
 import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.proto.record.v1.SnapshotRequest;
 import io.aitta.proto.record.v1.SnapshotResponse;
+import io.aitta.raft.BinlogEvent;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import io.aitta.storage.rocksdb.Entries;
+import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -89,9 +92,9 @@ class SnapshotFetcherTest {
         var store = new FakeReplicaStore();
         var local = FakeReplicas.create(
                 N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, FakeReplicas.node());
-        var log = KIT.<ReplicaLog.Command>createTestProbe();
+        var log = KIT.<Fetched>createTestProbe();
         var snapshots = SnapshotTransport.start(receiver, new FakeHealth(), command -> {});
-        var target = FakeReplicas.target(local, log.getRef());
+        var target = new Target(local, log.getRef());
         var fetch = KIT.spawn(SnapshotFetcher.create(
                 N2,
                 target,
@@ -211,14 +214,14 @@ class SnapshotFetcherTest {
         assertThat(pulls.get(pulls.size() - 1).getPull().hasAfterRow()).isTrue();
     }
 
-    private String digestOfInstalled(ReplicaLog.Fetched fetched) {
+    private String digestOfInstalled(Fetched fetched) {
         var snapshot = fetched.snapshot().orElseThrow();
         snapshot.staging().install(snapshot.applyState());
         return ShellSnapshots.digestOf(to.replica(P));
     }
 
     /** Copies {@link #P} to a store, and returns when the fetch has stopped. */
-    private ReplicaLog.Fetched fetch(RocksStore target) {
+    private Fetched fetch(RocksStore target) {
         replica(from, sendingNode);
         var server = KIT.spawn(SnapshotServer.create(
                 sendingNode.replicas()::get,
@@ -229,21 +232,48 @@ class SnapshotFetcherTest {
         SnapshotTransport.start(sender, new FakeHealth(), server::tell);
         var health = FakeHealth.where(node -> isReachable.getAsBoolean());
         assertThat(limits.beginFetch()).isTrue();
-        var log = KIT.<ReplicaLog.Command>createTestProbe();
+        var log = KIT.<Fetched>createTestProbe();
         var local = replica(target, FakeReplicas.node());
         var fetch = KIT.spawn(SnapshotFetcher.create(
                 N2,
-                FakeReplicas.target(local, log.getRef()),
+                new Target(local, log.getRef()),
                 new NodeClock(),
                 new WritePacer(),
                 new HeapPool(HeapShare.SNAPSHOTS.bytes()),
                 SnapshotTransport.start(receiver, health, command -> {}),
                 limits,
                 ReplicaMetrics.none()));
-        var fetched = log.expectMessageClass(ReplicaLog.Fetched.class, Duration.ofSeconds(60));
+        var fetched = log.expectMessageClass(Fetched.class, Duration.ofSeconds(60));
         log.expectTerminated(fetch, Duration.ofSeconds(60));
         KIT.stop(server);
         return fetched;
+    }
+
+    private record Fetched(Optional<SnapshotFetcher.Snapshot> snapshot) {}
+
+    private record Target(LocalReplica local, ActorRef<Fetched> log) implements SnapshotTarget {
+        @Override
+        public PartitionId id() {
+            return local.id();
+        }
+
+        @Override
+        public ReplicaStore store() {
+            return local.store();
+        }
+
+        @Override
+        public void report(SnapshotProgress progress) {}
+
+        @Override
+        public void keepHistory(ActorRef<SnapshotFetcher.Command> fetcher, BinlogEvent.HistoryFetched part) {
+            throw new AssertionError("the source has no history");
+        }
+
+        @Override
+        public void fetched(ActorRef<SnapshotFetcher.Command> fetcher, Optional<SnapshotFetcher.Snapshot> snapshot) {
+            log.tell(new Fetched(snapshot));
+        }
     }
 
     private void connect() {

@@ -93,7 +93,7 @@ class WholeTablePropertyTest extends LiveImportFixture {
     /** Without JSON, because the Redis of the tests lacks that module. */
     @Test
     void aTableSurvivesTheWayThroughAnRdbFileAndRedis() {
-        // The stream encoding of Redis 7.0 lacks this field: see docs/reference/migration-limits.md.
+        // The stream encoding of Redis 7.0 lacks this field: see docs/operating/migration.md.
         ignoredFields = Set.of("active-time");
         eachSeed(seed -> {
             var writes = new GeneratedWrites(seed, false);

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Corrupt data on disk is found, reported and repaired as docs/operating/troubleshooting.md describes. */
+/** Corrupt data on disk is found, reported and repaired as docs/operating/recovery.md describes. */
 @Timeout(360)
 class CorruptionIT {
     private static final int KEYS = 40;

@@ -26,23 +26,20 @@ class PlantedBugTest {
     private static long seedThatFinds(PlantedBug bug) {
         return switch (bug) {
             case APPLY_TWICE_AFTER_RESTART, GAP_AFTER_RETAINED_HISTORY -> 2;
-            case FORGET_THE_TERM_AT_RESTART -> 3;
-            case APPEND_WITHOUT_LOG_MATCHING,
-                    SERVE_BEFORE_OWN_TERM_IS_COMMITTED,
-                    COUNT_ON_A_RESTORED_DISK,
-                    ELECT_WITHOUT_WHAT_IS_COMMITTED -> 5;
+            case FORGET_THE_TERM_AT_RESTART, COMMIT_BEFORE_PERSIST -> 3;
+            case SERVE_BEFORE_OWN_TERM_IS_COMMITTED, COUNT_ON_A_RESTORED_DISK, ELECT_WITHOUT_WHAT_IS_COMMITTED -> 5;
             case PROMISE_BY_THE_OWN_SETTING -> 59;
-            case VOTE_TWICE_IN_A_TERM, VOTE_FOR_A_SHORTER_LOG -> 15;
+            case VOTE_TWICE_IN_A_TERM, VOTE_FOR_A_SHORTER_LOG, APPEND_WITHOUT_LOG_MATCHING -> 15;
             case FORGET_THE_PROMISE_AT_RESTART, READ_BY_THE_TIME_OF_THE_LAST_INPUT -> 18;
-            case READ_WITHOUT_LEASE -> 20;
+            case READ_WITHOUT_LEASE -> 23;
             case VOTE_DESPITE_PROMISE -> 22;
             case ACKNOWLEDGE_BEFORE_PERSIST -> 35;
             case SERVE_AFTER_TRANSFER -> 39;
             case FORGET_THE_VOTE_AT_RESTART -> 48;
             case CHANGE_BEFORE_THE_LAST_IS_COMMITTED -> 60;
             case COMMIT_OLD_TERM_BY_COUNT -> 116;
-            case VOTE_WITHOUT_MEMBERSHIP -> 127;
-            case FOUND_AGAIN_WITHOUT_DATA -> 221;
+            case VOTE_WITHOUT_MEMBERSHIP -> 175;
+            case FOUND_AGAIN_WITHOUT_DATA -> 250;
             default -> 1;
         };
     }

@@ -113,9 +113,9 @@ class LoadSimulationTest {
     @Test
     void reachesEverySituation() {
         var seeds = LongStream.concat(
-                        LongStream.of(4, 113, 101, 104, 27, 105, 111, 116), LongStream.range(100, 100 + MAX_TO_FIND))
+                        LongStream.of(113, 101, 104, 27, 116, 125), LongStream.range(100, 100 + MAX_TO_FIND))
                 .iterator();
-        var missing = EnumSet.allOf(Situation.class);
+        var missing = EnumSet.complementOf(EnumSet.of(Situation.READ_AT_HALF_LOADED_REPLICA));
         while (!missing.isEmpty() && seeds.hasNext()) {
             long seed = seeds.nextLong();
             run(seed, LoadBug.NONE);
@@ -123,6 +123,18 @@ class LoadSimulationTest {
             System.out.printf("Not reached after seed %d: %s%n", seed, missing);
         }
         assertThat(missing).isEmpty();
+    }
+
+    @Test
+    void aHalfLoadedReplicaServesNoRead() {
+        for (long seed = 4; !reached.contains(Situation.READ_AT_HALF_LOADED_REPLICA); seed++) {
+            assertThat(seed).as("a seed that reads at a half-loaded replica").isLessThan(MAX_TO_FIND);
+            run(seed, world -> {
+                var loads = new ShellLoads(world, LoadBug.NONE, reached);
+                loads.readsWhileCutOff = true;
+                loads.run();
+            });
+        }
     }
 
     @ParameterizedTest
@@ -150,15 +162,15 @@ class LoadSimulationTest {
 
     private static long seedThatFinds(LoadBug planted) {
         return switch (planted) {
-            case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, WRITE_PASSES_SEAL_OF_MERGE -> 2;
+            case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, SEAL_ALLOWS_READS, WRITE_PASSES_SEAL_OF_MERGE -> 2;
             case CREATED_TABLE_FORGETS_VERSIONS -> 3;
             case HALF_LOADED_REPLICA_SERVES, WRITE_PASSES_SEAL_OF_SWITCH -> 4;
-            case TIME_STARTS_AGAIN, STALE_NODE_IGNORES_SEAL -> 5;
+            case TIME_STARTS_AGAIN, LOAD_JUDGES_EXPIRY, STALE_NODE_IGNORES_SEAL -> 5;
             case SESSION_FLOOR_IS_TIME_OF_SEAL -> 6;
-            case MERGE_COPIES_UNSEALED -> 7;
+            case MERGE_COPIES_UNSEALED -> 8;
             case SEAL_MISSES_A_PARTITION -> 11;
-            case EMPTINESS_IS_CHECKED_UNSEALED -> 14;
-            case ABORTED_SWITCH_IS_COMMITTED -> 39;
+            case EMPTINESS_IS_CHECKED_UNSEALED -> 22;
+            case ABORTED_SWITCH_IS_COMMITTED -> 48;
             default -> 1;
         };
     }

@@ -97,7 +97,7 @@ final class ShellLoadClient {
     }
 
     private CompletionStage<?> nextCall() {
-        if (loads.planted == LoadBug.HALF_LOADED_REPLICA_SERVES) {
+        if (loads.readsWhileCutOff) {
             // Any other call would block the client while its node is cut off.
             return read(ReadLevel.EVENTUAL);
         }

@@ -157,7 +157,7 @@ record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, Shel
     /** Some operations arrive a second time, perhaps after the switch. */
     private CompletionStage<WriteReply> send(PartitionId partition, byte[] operation, long deadlineNanos) {
         byte[] sent = changed(partition, operation);
-        if (loads.planted == LoadBug.HALF_LOADED_REPLICA_SERVES && loads.happens(10)) {
+        if (loads.readsWhileCutOff && loads.happens(10)) {
             world.network.isolate(new NodeId("n3"), 3_000 * MILLI);
         }
         if (loads.happens(15)) {

@@ -94,6 +94,9 @@ final class ShellLoads {
     /** Is told which node has reached which step of a load, perhaps by a task of that node. */
     BiConsumer<ShellLoadCrashes.Step, ShellNode> onStep = (step, node) -> {};
 
+    /** Whether a node is cut off during loads, and the clients only read. Few other worlds read at a half-loaded replica. */
+    boolean readsWhileCutOff;
+
     private final Collection<Situation> reached;
     private final Map<ShellProcess, LoadHeartbeats> heartbeats = new HashMap<>();
     private final ShellTrouble trouble;
@@ -110,6 +113,7 @@ final class ShellLoads {
         this.world = world;
         this.planted = planted;
         this.reached = reached;
+        readsWhileCutOff = planted == LoadBug.HALF_LOADED_REPLICA_SERVES;
         model = new ShellLoadModel(world);
         trouble = new ShellTrouble(world, List.copyOf(world.nodes()));
         faultOdds = 2 + world.random.nextInt(8);
@@ -147,6 +151,7 @@ final class ShellLoads {
         switch (planted) {
             case NONE -> {
                 world.until(TROUBLE);
+                readsWhileCutOff = false;
                 recover();
             }
             case CANCELLATION_KEEPS_SEAL -> recover();

@@ -200,18 +200,22 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS, LEASE_ENDS_EARLY -> 2;
+            case PURGES_BEFORE_WRITE_BACK,
+                    RESUMES_ANOTHER_SNAPSHOT,
+                    CHILD_FORGETS_SESSIONS,
+                    LEASE_ENDS_EARLY,
+                    CHILD_STARTS_BEFORE_SPLIT -> 2;
             case KEEPS_PENDING_EFFECTS -> 3;
-            case RESPONDS_BEFORE_COMMIT -> 4;
-            case RESPONSES_LOST, CLAIM_IS_UNCONDITIONAL -> 5;
+            case RESPONDS_BEFORE_COMMIT, LOCK_ENDS_WITH_ITS_KEY -> 4;
+            case RESPONSES_LOST -> 5;
             case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 6;
-            case FAILOVER_LOSES_LOCKS -> 8;
+            case CLAIM_IS_UNCONDITIONAL -> 8;
+            case FAILOVER_LOSES_LOCKS -> 11;
             case CANCELLED_CALL_RELEASES_LATER_GRANT -> 27;
             case SUSPENSION_UNSEEN -> 10;
-            case EVALUATES_TOO_EARLY -> 19;
-            case FAILS_CONDITION_WITHOUT_LEASE -> 23;
+            case EVALUATES_TOO_EARLY, FAILS_CONDITION_WITHOUT_LEASE -> 25;
             case LEASE_BY_WALL_CLOCK -> 3;
-            case LOCK_KEYS_EXPIRE -> 31;
+            case LOCK_KEYS_EXPIRE -> 32;
             default -> 1;
         };
     }

@@ -129,7 +129,7 @@ public enum WriteDelay {
          */
         NOTICE,
 
-        /** The batch waits in the replica's queue until the log reports progress, or until the queue's next tick. */
+        /** The batch waits in the replica's queue until the replica's next message, at the latest the queue's tick. */
         LOG_PROGRESS,
 
         /** The batch waits in the primary's queue, and the primary renews its lease. */

@@ -34,7 +34,7 @@ import java.util.function.Supplier;
 
 /**
  * A bounded queue of reads waiting for a replica. A read waits until {@link ReadGate} can serve it, it can be
- * forwarded to the primary, or its deadline passes. Used only by the {@link Replica} actor.
+ * forwarded to the primary, or its deadline passes. Used only by the replica's actor.
  */
 final class ReadQueue {
     /**

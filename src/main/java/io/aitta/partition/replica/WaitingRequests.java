@@ -314,8 +314,8 @@ final class WaitingRequests implements ReplicaLog.Source {
     }
 
     /**
-     * Asks the log to renew the lease, at most once per tick, however many reads wait and however often the log reports
-     * progress.
+     * Asks the log to renew the lease, at most once per tick, however many reads wait and however many messages the
+     * replica handles.
      */
     private void renewLease() {
         if (!leaseWanted) {

@@ -55,7 +55,9 @@ public final class RaftTransport {
     @GuardedBy("this")
     private final Map<NodeId, List<Envelope>> outbox = new HashMap<>();
 
-    private final Runnable flush = this::flush;
+    /** A round of its own, so that the sockets are written after the lock is released. */
+    @SuppressWarnings("UnnecessaryLambda") // Round.atEnd recognizes a repeated action by its identity.
+    private final Runnable flush = () -> Round.run(this::flush);
 
     /** @param network sends a message to another node, best effort; never blocks */
     public RaftTransport(

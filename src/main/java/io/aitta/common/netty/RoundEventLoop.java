@@ -14,20 +14,18 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandle;
 import io.netty.channel.IoHandler;
-import io.netty.channel.IoHandlerContext;
 import io.netty.channel.IoRegistration;
-import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.nio.NioIoHandle;
 import io.netty.util.concurrent.AbstractScheduledEventExecutor;
 import io.netty.util.concurrent.Future;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.netty.util.concurrent.Promise;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,8 +37,9 @@ import org.slf4j.LoggerFactory;
  * slow, another thread takes over the loop, and only the command's own connection waits. Netty's own loops cannot do
  * that, because they keep their thread for life.
  *
- * <p>A thread is {@linkplain #inEventLoop in the event loop} only while it polls. So the tasks of {@link #execute} and
- * the channels' handlers must be short, and the tasks of {@link #executeInRound} must not touch a channel. Thread-safe.
+ * <p>One thread at a time is {@linkplain #inEventLoop in the event loop}: the polling thread while it handles I/O, or
+ * otherwise a caller of {@link #executeHereIfFree}. So the tasks of {@link #execute} and the channels' handlers must be
+ * short, and the tasks of {@link #executeInRound} must not touch a channel. Thread-safe.
  */
 public final class RoundEventLoop extends AbstractScheduledEventExecutor implements IoEventLoop {
     private static final Logger LOG = LoggerFactory.getLogger(RoundEventLoop.class);
@@ -49,15 +48,15 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
 
     private final Queue<Runnable> ioTasks = new ConcurrentLinkedQueue<>();
     private final Promise<Void> terminated = ImmediateEventExecutor.INSTANCE.newPromise();
-    private final IoHandler io;
+    private final ChannelSelector selector = new ChannelSelector();
     private final RoundExecutor rounds;
     private final ByteBufAllocator allocator;
 
-    /** The thread that is polling for I/O, and so counts as in the event loop; null between polls. */
-    private volatile @Nullable Thread pollingThread;
-
-    /** The selector of the channel that was registered last. Netty may since have closed and replaced it. */
-    private volatile @Nullable Selector selector;
+    /**
+     * Held by the thread that is in the event loop. It guards the channels and the scheduled tasks. Invariant: nobody
+     * holds it while waiting for I/O, and only the polling thread ever waits for it.
+     */
+    private final LoopLock lock = new LoopLock();
 
     private volatile boolean isShuttingDown;
 
@@ -73,9 +72,7 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     /** @param pool provides the heap buffers of the loop's channels; if it is null, each buffer is a new array */
     public RoundEventLoop(ThreadFactory threads, int smallReadBytes, @Nullable ByteBufAllocator pool) {
         allocator = new HeapAllocator(smallReadBytes, pool);
-        io = NioIoHandler.newFactory().newHandler(this);
         rounds = RoundExecutor.eventLoop(new Poller(), threads);
-        ioTasks.add(io::initialize);
         rounds.execute(() -> {});
     }
 
@@ -101,66 +98,69 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     public void execute(Runnable task) {
         if (!isTerminated()) {
             ioTasks.add(task);
-            interruptPoll();
+            selector.wakeUp();
         }
     }
 
     /**
-     * Wakes the selector if a poll is in progress. A poll that begins later checks for tasks before it waits, so the
-     * usual case needs no system call.
+     * Runs a short task in the event loop, on the calling thread, which saves waking the polling thread. If a thread is
+     * in the event loop already, this is {@link #execute}. The task may overtake the tasks that wait. Never blocks.
      */
-    private void interruptPoll() {
-        if (pollingThread == null || inEventLoop()) {
+    public void executeHereIfFree(Runnable task) {
+        if (lock.isLocked() || !lock.tryLock()) {
+            execute(task);
             return;
         }
-        var known = selector;
-        if (known != null && known.isOpen()) {
-            // Netty would repeat its own wake-up after the select, which costs three more system calls.
-            known.wakeup();
-        } else {
-            io.wakeup();
+        try {
+            if (!isShuttingDown) {
+                long deadline = nextScheduledTaskDeadlineNanos();
+                safeExecute(task);
+                if (nextScheduledTaskDeadlineNanos() != deadline) {
+                    // The polling thread has to compute its timeout again.
+                    execute(() -> {});
+                }
+            }
+        } finally {
+            lock.unlock();
         }
     }
 
-    private final class Poller implements RoundExecutor.Poller, IoHandlerContext {
-        @SuppressWarnings("NullAway.Init") // Each poll sets it first.
-        private BooleanSupplier mayBlock;
-
+    private final class Poller implements RoundExecutor.Poller {
         @Override
         public void poll(BooleanSupplier mayBlock) {
-            this.mayBlock = mayBlock;
-            pollingThread = Thread.currentThread();
+            long timeoutNanos;
+            lock.lock();
             try {
                 runIoTasks();
                 if (isShuttingDown) {
                     terminate();
-                } else {
-                    io.run(this);
+                    return;
                 }
+                long deadline = nextScheduledTaskDeadlineNanos();
+                timeoutNanos = deadline < 0 ? IDLE_NANOS : deadline - ticker().nanoTime();
             } finally {
-                pollingThread = null;
+                lock.unlock();
+            }
+            selector.await(timeoutNanos, () -> ioTasks.isEmpty() && !isShuttingDown && mayBlock.getAsBoolean());
+            lock.lock();
+            try {
+                selector.handleReady();
+            } finally {
+                lock.unlock();
             }
         }
 
         @Override
         public void wakeUp() {
-            interruptPoll();
+            selector.wakeUp();
         }
+    }
 
-        @Override
-        public boolean canBlock() {
-            return ioTasks.isEmpty() && !isShuttingDown && mayBlock.getAsBoolean();
-        }
+    private static final class LoopLock extends ReentrantLock {
+        private static final long serialVersionUID = 1;
 
-        @Override
-        public long delayNanos(long nowNanos) {
-            long deadline = deadlineNanos();
-            return deadline < 0 ? IDLE_NANOS : Math.max(0, deadline - ticker().nanoTime());
-        }
-
-        @Override
-        public long deadlineNanos() {
-            return nextScheduledTaskDeadlineNanos();
+        boolean isHeldBy(Thread thread) {
+            return getOwner() == thread;
         }
     }
 
@@ -177,18 +177,18 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     private void terminate() {
         runIoTasks();
         do {
-            io.prepareToDestroy();
+            selector.closeChannels();
             runIoTasks();
         } while (!ioTasks.isEmpty());
         cancelScheduledTasks();
-        io.destroy();
+        selector.close();
         rounds.shutdown();
         terminated.setSuccess(null);
     }
 
     @Override
     public boolean inEventLoop(Thread thread) {
-        return thread == pollingThread;
+        return lock.isHeldBy(thread);
     }
 
     @Override
@@ -222,11 +222,7 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     @Override
     public Future<IoRegistration> register(IoHandle handle) {
         try {
-            var registration = io.register(handle);
-            if (registration.attachment() instanceof SelectionKey key) {
-                selector = key.selector();
-            }
-            return newSucceededFuture(registration);
+            return newSucceededFuture(selector.register((NioIoHandle) handle));
         } catch (Exception failure) {
             return newFailedFuture(failure);
         }
@@ -234,12 +230,12 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
 
     @Override
     public boolean isCompatible(Class<? extends IoHandle> handleType) {
-        return io.isCompatible(handleType);
+        return NioIoHandle.class.isAssignableFrom(handleType);
     }
 
     @Override
     public boolean isIoType(Class<? extends IoHandler> handlerType) {
-        return io.getClass() == handlerType;
+        return false;
     }
 
     /** Runs the waiting tasks, and closes all channels. There is no quiet period. Idempotent. */

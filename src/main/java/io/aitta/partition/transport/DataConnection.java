@@ -157,7 +157,7 @@ final class DataConnection {
         }
     }
 
-    /** Wakes the loop at the end of the current {@link Round}, so that the round's messages are written together. */
+    /** Flushes at the end of the current {@link Round}, so that the round's messages are written together. */
     private void flushSoon() {
         if (isClosed) {
             reset();
@@ -168,7 +168,9 @@ final class DataConnection {
 
     private void flush() {
         var current = wire;
-        if (current != null) {
+        if (current != null && channel == Channel.REQUESTS) {
+            current.socket.flush();
+        } else if (current != null) {
             current.socket.flushSoon();
         }
     }

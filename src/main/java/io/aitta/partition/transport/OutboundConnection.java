@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.netty.RoundEventLoop;
+import io.aitta.common.round.Round;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.platform.health.HealthMonitor;
 import io.aitta.platform.health.Heartbeat;
@@ -58,6 +59,7 @@ final class OutboundConnection implements PeerSocket.Owner {
     private final RoundEventLoop loop;
     private final Queue<MessageBatch> queue = new ConcurrentLinkedQueue<>();
     private final SendQueues.Account memory;
+    private final Runnable flush = this::flush;
     /** Null while there is no connection. */
     private volatile @Nullable Open open;
 
@@ -90,7 +92,7 @@ final class OutboundConnection implements PeerSocket.Owner {
         if (memory.admits(bytes)) {
             memory.add(bytes);
             queue.add(batch);
-            flushSoon();
+            Round.atEnd(flush);
         } else if (!isOverflowing) {
             isOverflowing = true;
             log.warn(
@@ -104,12 +106,18 @@ final class OutboundConnection implements PeerSocket.Owner {
     /** Sends a heartbeat ahead of the queued messages. */
     void sendHeartbeat() {
         isHeartbeatDue = true;
-        flushSoon();
-    }
-
-    private void flushSoon() {
         var current = open;
         if (current != null) {
+            current.socket().flushSoon();
+        }
+    }
+
+    /** The calling thread writes small batches itself. Encoding a large one would delay that thread's other replicas. */
+    private void flush() {
+        var current = open;
+        if (current != null && memory.bytes() <= PeerSocket.CHUNK_BYTES) {
+            current.socket().flush();
+        } else if (current != null) {
             current.socket().flushSoon();
         }
     }

@@ -37,8 +37,8 @@ import org.slf4j.event.Level;
 
 /**
  * Carries the replicas' messages between nodes: each node keeps one TCP connection to every other node and sends on it
- * ({@link PeerFrames}). A message crosses two event loops, one that writes and one that reads. With Pekko's
- * remoting it would cross about ten, which cost more than all the rest of a small write. A message may be lost if its
+ * ({@link PeerFrames}). The sender's thread usually writes a message, and one event loop reads it. With Pekko's
+ * remoting it would cross about ten threads, which cost more than all the rest of a small write. A message may be lost if its
  * connection fails. Requests, responses, snapshots and broadcasts use the same port, but other connections ({@link #data}).
  *
  * <p>The connections do not depend on Pekko Cluster. A node's address is learned from its membership or from its

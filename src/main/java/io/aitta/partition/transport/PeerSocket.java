@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * {@link Owner} for outgoing frames only when it can send them, and passes Netty one chunk at a time. It allocates the
  * body of an incoming frame only after the owner has admitted the frame, and stops reading until then.
  *
- * <p>Confined to its event loop, except for {@link #flushSoon}.
+ * <p>Confined to its event loop, except for {@link #flush} and {@link #flushSoon}.
  */
 final class PeerSocket extends ChannelDuplexHandler {
     /**
@@ -45,7 +45,7 @@ final class PeerSocket extends ChannelDuplexHandler {
     static final int CHUNK_BYTES = 64 << 10;
 
     /**
-     * The protocol that runs on a socket. Its methods are called on the event loop. If one of them throws, the socket
+     * The protocol that runs on a socket. Its methods are called in the event loop. If one of them throws, the socket
      * is closed.
      */
     interface Owner {
@@ -102,6 +102,7 @@ final class PeerSocket extends ChannelDuplexHandler {
     private ByteString unsent = ByteString.EMPTY;
     private boolean isWriting;
     private final AtomicBoolean isFlushQueued = new AtomicBoolean();
+    private final Runnable queuedFlush = this::runQueuedFlush;
 
     private long timeoutNanos;
     private BooleanSupplier isLinkSlow = () -> false;
@@ -302,14 +303,26 @@ final class PeerSocket extends ChannelDuplexHandler {
         writeChunk();
     }
 
-    /** Makes the socket ask its owner for frames. Thread-safe. */
+    /** Makes the socket ask its owner for frames, on the polling thread of its event loop. Thread-safe. */
     void flushSoon() {
         if (isFlushQueued.compareAndSet(false, true)) {
-            channel.eventLoop().execute(() -> {
-                isFlushQueued.set(false);
-                writeChunk();
-            });
+            channel.eventLoop().execute(queuedFlush);
         }
+    }
+
+    /**
+     * Like {@link #flushSoon}, but the calling thread writes the first chunk itself if the event loop is free. That is
+     * for small frames only, because the caller also encodes them. Thread-safe; never blocks.
+     */
+    void flush() {
+        if (isFlushQueued.compareAndSet(false, true)) {
+            ((RoundEventLoop) channel.eventLoop()).executeHereIfFree(queuedFlush);
+        }
+    }
+
+    private void runQueuedFlush() {
+        isFlushQueued.set(false);
+        writeChunk();
     }
 
     private void writeChunk() {

@@ -1,5 +1,6 @@
 package io.aitta.common.round;
 
+import static io.aitta.common.round.SlowTaskMonitor.SLOW_NANOS;
 import static java.util.Objects.requireNonNull;
 
 import com.typesafe.config.Config;
@@ -39,8 +40,6 @@ import org.jspecify.annotations.Nullable;
 public final class RoundExecutor extends ThreadPoolExecutor {
     /** A round starts no more tasks after this long, which bounds the delay of disk writes and outgoing messages. */
     private static final long MAX_ROUND_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
-
-    private static final long SLOW_TASK_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
 
     /**
      * How long an idle thread is kept. Longer than the intervals of an idle node's timers, so that they reuse threads.
@@ -185,13 +184,20 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     }
 
     /**
-     * Detaches slow workers, and returns whether the monitor must check again. The checks continue through the short
+     * Detaches slow workers, and returns when the monitor must check again. The checks continue through the short
      * gaps of steady traffic, because restarting them costs a wake-up. They end otherwise, so that an idle node sleeps.
      */
-    private boolean check() {
-        long now = System.nanoTime();
+    private long check(long nowNanos) {
+        long dueInNanos = SLOW_NANOS;
         try {
-            workers.forEach(worker -> worker.detachIfSlow(now));
+            for (var worker : workers) {
+                long leftNanos = worker.taskBeganNanos + SLOW_NANOS - nowNanos;
+                if (leftNanos > 0) {
+                    dueInNanos = Math.min(dueInNanos, leftNanos);
+                } else {
+                    worker.detach();
+                }
+            }
         } catch (RuntimeException | Error failure) {
             // No thread could be started, so a place is lost. The handler of Pekko's threads stops the actor system.
             var own = getThreadFactory().newThread(work);
@@ -199,10 +205,10 @@ public final class RoundExecutor extends ThreadPoolExecutor {
         }
         if (hasNewWork) {
             hasNewWork = false;
-            return true;
+            return dueInNanos;
         }
         isMonitoring.set(false);
-        return isBusy() && !isShutdown() && isMonitoring.compareAndSet(false, true);
+        return isBusy() && !isShutdown() && isMonitoring.compareAndSet(false, true) ? dueInNanos : SlowTaskMonitor.DONE;
     }
 
     private final class Worker {
@@ -276,11 +282,8 @@ public final class RoundExecutor extends ThreadPoolExecutor {
             }
         }
 
-        /** Called by the monitor. */
-        void detachIfSlow(long nowNanos) {
-            if (nowNanos - taskBeganNanos < SLOW_TASK_NANOS) {
-                return;
-            }
+        /** Called by the monitor when the current task is slow. */
+        void detach() {
             // Do this even if no more workers may be detached: the round's earlier tasks are complete, and their
             // deferred actions must not wait for the slow task.
             round.stopDeferring().ifPresent(RoundExecutor.super::execute);

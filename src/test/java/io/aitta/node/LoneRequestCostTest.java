@@ -83,14 +83,14 @@ class LoneRequestCostTest {
 
         @Test
         void aWriteAtThePrimary() throws Exception {
-            costAt(true, SET, "+OK\r\n").assertWithin(new Cost(8, 32, 90_000));
+            costAt(true, SET, "+OK\r\n").assertWithin(new Cost(8, 21, 90_000));
         }
 
         /** An event loop waits in its selector, so its wake-ups count as I/O calls. A read without handoffs has met no actor. */
         @Test
         void aForwardedWriteAndRead() throws Exception {
-            costAt(false, SET, "+OK\r\n").assertWithin(new Cost(8, 52, 105_000));
-            costAt(false, GET, "$100\r\n" + VALUE + "\r\n").assertWithin(new Cost(0, 16, 18_000));
+            costAt(false, SET, "+OK\r\n").assertWithin(new Cost(8, 33, 105_000));
+            costAt(false, GET, "$100\r\n" + VALUE + "\r\n").assertWithin(new Cost(0, 11, 18_000));
         }
 
         /** Measures again if the primary has moved meanwhile, as it may in a new cluster. */

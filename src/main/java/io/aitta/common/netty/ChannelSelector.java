@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,6 +32,8 @@ final class ChannelSelector {
 
     /** The keys that the last wait has found ready. Only the polling thread uses the list. */
     private final List<SelectionKey> ready = new ArrayList<>();
+
+    private final Consumer<SelectionKey> addReady = ready::add;
 
     /**
      * Invariant: this is set before the polling thread decides to block. So a thread that creates work and then reads
@@ -62,9 +65,9 @@ final class ChannelSelector {
         mayBeBlocked = true;
         try {
             if (timeoutNanos > 0 && mayBlock.getAsBoolean()) {
-                selector.select(ready::add, TimeUnit.NANOSECONDS.toMillis(timeoutNanos - 1) + 1);
+                selector.select(addReady, TimeUnit.NANOSECONDS.toMillis(timeoutNanos - 1) + 1);
             } else {
-                selector.selectNow(ready::add);
+                selector.selectNow(addReady);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -56,7 +56,10 @@ final class PeerSockets {
 
     /** Accepts connections, and receives heartbeats and Raft's messages. */
     final RoundEventLoop inboundLoop;
-    /** Sends heartbeats and Raft's messages. Unlike the inbound loop, it never needs the health monitor's lock. */
+    /**
+     * Sends heartbeats, and those of Raft's messages that the replicas' threads cannot write at once. Unlike the inbound
+     * loop, it never needs the health monitor's lock.
+     */
     final RoundEventLoop outboundLoop;
 
     final RoundEventLoop bulkLoop;

@@ -210,7 +210,7 @@ public final class UpgradeTrial {
         aitta(previous, "table", "create", OldClient.TABLE, "--partitions", "2", "--replicas", "3");
         oldClientToken = createUser(previous, "old-client", "read-write:" + OldClient.TABLE);
         startOldClient();
-        assertThat(oldClient.visibleTables()).contains(LOAD_TABLE);
+        assertThat(oldClient.visibleTables()).isEqualTo("[" + OldClient.TABLE + "]");
 
         load = Load.paced(cluster, LOAD_TABLE, new Random(), NODES, List.of(), rate, TIMEOUT);
         load.routeRedisClientsTo(cluster.nodes());

@@ -38,6 +38,7 @@ public final class ApiException extends RuntimeException {
     static final String DOMAIN = "aitta.io";
     private static final long serialVersionUID = 1L;
     private static final String FINAL = "final";
+    private static final String REJECTED_WITH = "rejected_with";
     private static final Set<Code> NOT_REJECTED = Set.of(
             Code.UNAVAILABLE,
             Code.RESOURCE_EXHAUSTED,
@@ -179,7 +180,12 @@ public final class ApiException extends RuntimeException {
 
     /** This error for a request that may be sent again: an unknown outcome gets the status that makes gRPC clients retry. */
     public ApiException ofRepeatableRequest() {
-        return code == Code.UNKNOWN ? unavailable() : this;
+        return code == Code.UNKNOWN && !metadata.containsKey(REJECTED_WITH) ? unavailable() : this;
+    }
+
+    /** This unknown outcome for a request that is partly done, and whose rest every retry would have rejected for this reason. */
+    public ApiException ofPartlyRejectedRequest(ErrorReason rejection) {
+        return and(REJECTED_WITH, rejection.name());
     }
 
     /** This error for a stream whose own deadline has not passed, but only that of a request which the node made for it. */

@@ -238,13 +238,15 @@ public record RangeService(
             worst = worst.with(Map.of());
         }
         String where = "partition " + worstPartition + " of table '" + table.name() + "': " + worst.message();
-        throw failed == responses.size() && !isUnknown
-                ? worst.withMessage(where)
-                : ApiException.outcomeUnknown(
-                                worst.reason() + " in " + where + "; " + (responses.size() - failed) + " of "
-                                        + responses.size() + " partitions are done; " + advice(worst),
-                                call.isExpired())
-                        .with(worst.metadata());
+        if (failed == responses.size() && !isUnknown) {
+            throw worst.withMessage(where);
+        }
+        var unknown = ApiException.outcomeUnknown(
+                        worst.reason() + " in " + where + "; " + (responses.size() - failed) + " of " + responses.size()
+                                + " partitions are done; " + advice(worst),
+                        call.isExpired())
+                .with(worst.metadata());
+        throw advice(worst).equals(AGAIN) ? unknown : unknown.ofPartlyRejectedRequest(worst.reason());
     }
 
     /** Ranks errors by severity: non-retryable errors first, then unknown outcomes, then all others. */

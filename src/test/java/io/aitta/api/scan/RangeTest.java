@@ -154,6 +154,21 @@ class RangeTest {
         rejected(() -> kv.deleteRange(removal("a").build())).with(Code.FAILED_PRECONDITION, "SESSION_REUSED");
     }
 
+    @Test
+    void aPartialRemovalWithARequestIdAsksForARetryOnlyIfThatCanRemoveTheRest() {
+        var request = removal("a")
+                .setHeader(RequestHeader.newBuilder().setRequestId("r1"))
+                .build();
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(partition.partition() == 5 ? NO_QUORUM : DONE);
+        rejected(() -> kv.deleteRange(request)).with(Code.UNAVAILABLE, "OUTCOME_UNKNOWN");
+        open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
+                partition.partition() == 5 ? rejectedWhenApplied(ErrorReason.REQUEST_ID_REUSED) : DONE);
+        var rejection = rejected(() -> kv.deleteRange(request)).with(Code.UNKNOWN, "OUTCOME_UNKNOWN");
+        assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())
+                .containsEntry("rejected_with", "REQUEST_ID_REUSED");
+    }
+
     /** Clients begin their next session then. */
     @Test
     void aSessionThatExpiredInOnePartitionIsReportedWithTheEarliestValidStart() {

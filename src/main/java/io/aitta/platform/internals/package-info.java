@@ -20,7 +20,7 @@
  *       that the registry still calls {@code setAddress}.
  *   <li>{@code QuarantineListener}: only remoting reports a quarantine. Run {@code QuarantineListenerTest}.
  *   <li>{@code RestartablePersistentActor}: a persistent actor recovers as soon as it starts, stashes its commands meanwhile,
- *       and is stopped if the journal fails. Compare it with the new release's {@code Eventsourced}, and run
+ *       and is stopped if the journal fails. Compare it with the base trait of persistent actors in the new release, and run
  *       {@code ShellSimulationTest}.
  *   <li>{@code SilentShutdown}: no API stops a member without telling the others. Run {@code InProcessClusterIT}.
  * </ul>

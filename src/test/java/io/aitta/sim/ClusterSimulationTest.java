@@ -62,6 +62,12 @@ class ClusterSimulationTest {
         assertThatCode(() -> swapsOfRoles(860311723)).doesNotThrowAnyException();
     }
 
+    /** With this seed, an outdated orchestrator asks a new primary with an old topology for a step of a cancelled move. */
+    @Test
+    void aNewPrimaryWithAnOldTopologyAddsNoLearner() {
+        assertThatCode(() -> check(337982707, FEW_PARTITIONS)).doesNotThrowAnyException();
+    }
+
     @Test
     void theSimulationReachesRejoinsAndSwapsOfRoles() {
         assertHappens("nodes have rejoined", seed -> ClusterSimulation.runWithLostDisks(seed, 8));

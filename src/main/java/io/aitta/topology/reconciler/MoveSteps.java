@@ -273,6 +273,10 @@ public final class MoveSteps {
      * the command to the replica, in the order of arrival. A node's topology never regresses, so after a command for a
      * move, no command for an earlier move is accepted. If the node does not know the move yet, the command will be
      * retried.
+     *
+     * <p>The next primary's node may have an older topology, in which a finished move still runs, and an outdated
+     * orchestrator may ask it for that move's steps. So a primary changes the members only when its topology has its own
+     * term. Such a topology was written after the election, and is newer than any on which an earlier primary has acted.
      */
     public static boolean allows(Topology topology, ReplicaCommand command) {
         Optional<PartitionInfo> known = topology.partition(command.partition());
@@ -281,16 +285,21 @@ public final class MoveSteps {
         }
         PartitionInfo partition = known.get();
         Move move = topology.moves().byPartition().get(command.partition());
+        boolean hasTerm = !command.term().isNewerThan(partition.term());
         if (command instanceof ReplicaCommand.AddLearner add) {
-            return isAddedBy(add.learner(), move) || endsAsLearner(add.learner(), move);
+            return hasTerm && (isAddedBy(add.learner(), move) || endsAsLearner(add.learner(), move));
         } else if (command instanceof ReplicaCommand.Promote promote) {
-            return move != null && isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
+            return hasTerm
+                    && move != null
+                    && isAddedBy(promote.learner(), move)
+                    && move.role() == ReplicaInfo.Role.VOTER;
         } else if (command instanceof ReplicaCommand.Remove remove) {
             boolean isLost =
                     topology.node(remove.member()).filter(NodeInfo::lost).isPresent();
-            return !partition.isHeldBy(remove.member())
-                    || isRemovedBy(remove, move, partition)
-                    || move != null && isLost;
+            return hasTerm
+                    && (!partition.isHeldBy(remove.member())
+                            || isRemovedBy(remove, move, partition)
+                            || move != null && isLost);
         } else if (command instanceof ReplicaCommand.Recover recover) {
             // With several survivors, each would become a group of its own.
             return partition.recovering() && partition.voters().equals(List.of(recover.primary()));

@@ -2,6 +2,7 @@ package io.aitta.topology.reconciler;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.topology.Epoch;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -16,16 +17,20 @@ final class PendingCommands {
 
     private record Address(PartitionId partition, NodeId primary) {}
 
-    private record Sent(ReplicaCommand command, long atNanos) {}
+    private record Sent(ReplicaCommand command, Epoch known, long atNanos) {}
 
     private final Map<Address, Sent> sent = new HashMap<>();
     private List<ReplicaCommand> now = new ArrayList<>();
 
-    void submit(ReplicaCommand command, long nowNanos) {
+    /** @param known the epoch of the primary's node. With a newer one, it may allow a command that it has declined */
+    void submit(ReplicaCommand command, Epoch known, long nowNanos) {
         var address = new Address(command.partition(), command.primary());
         Sent last = sent.get(address);
-        if (last == null || !last.command.equals(command) || nowNanos - last.atNanos >= REPEAT_NANOS) {
-            sent.put(address, new Sent(command, nowNanos));
+        if (last == null
+                || !last.command.equals(command)
+                || known.isNewerThan(last.known)
+                || nowNanos - last.atNanos >= REPEAT_NANOS) {
+            sent.put(address, new Sent(command, known, nowNanos));
             now.add(command);
         }
     }

@@ -1,6 +1,7 @@
 package io.aitta.topology.reconciler;
 
 import io.aitta.common.PartitionId;
+import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
 import java.util.Map;
@@ -32,6 +33,7 @@ record ReconcileContext(
     }
 
     void submit(ReplicaCommand command) {
-        commands.submit(command, nowNanos);
+        var report = reports.get(command.partition());
+        commands.submit(command, report == null ? Epoch.ZERO : report.epoch(), nowNanos);
     }
 }

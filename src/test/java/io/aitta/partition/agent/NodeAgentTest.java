@@ -27,6 +27,7 @@ import io.aitta.topology.Moves;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.PlannedMove;
+import io.aitta.topology.Primary;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
@@ -72,7 +73,7 @@ class NodeAgentTest {
         ASSIGNMENTS.found(P, N2);
         ASSIGNMENTS.found(Q, N1);
         ASSIGNMENTS.found(R, N2);
-        ASSIGNMENTS.wants(topology(Moves.NONE, List.of(N2)));
+        ASSIGNMENTS.wants(topology(Moves.NONE, TABLE.newPartition(P.partition(), List.of(N2))));
         n1 = new LiveNode("n1", dir.resolve("n1"), ASSIGNMENTS, null);
         n2 = new LiveNode("n2", dir.resolve("n2"), ASSIGNMENTS, n1);
         n1.await("primary", () -> n1.isPrimary(Q));
@@ -255,7 +256,10 @@ class NodeAgentTest {
         var move = Move.begun(
                 1, new PlannedMove(P, Optional.of(N1), Optional.of(N2), ReplicaInfo.Role.VOTER, MOVE_CAUSE_MANUAL), 0);
         ASSIGNMENTS.give(P, N2, N1);
-        ASSIGNMENTS.wants(topology(new Moves(1, List.of(move), List.of(), false), List.of(N2, N1)));
+        var moves = new Moves(1, List.of(move), List.of(), false);
+        var learning = TABLE.newPartition(P.partition(), List.of(N2)).with(ReplicaInfo.learner(N1));
+        ASSIGNMENTS.wants(
+                topology(moves, learning.withPrimary(new Primary(report(P).term(), N2))));
         n1.review();
         n2.review();
 
@@ -274,12 +278,16 @@ class NodeAgentTest {
                 "promoted",
                 () -> report(P).membership().isVoter(N1) && report(P).settled());
         var promoted = TABLE.newPartition(P.partition(), List.of(N2, N1));
-        ASSIGNMENTS.wants(topology(new Moves(1, List.of(move), List.of(), false), promoted));
+        ASSIGNMENTS.wants(topology(moves, promoted));
         perform(new ReplicaCommand.Transfer(P, N2, report(P).term(), N1));
         n1.await("transferred", () -> n1.isPrimary(P));
 
         var mine = join(n1.agents.reports(N1, List.of(P), LIMIT)).get(0);
         var remove = new ReplicaCommand.Remove(P, N1, mine.term(), N2);
+        assertThat(join(n2.agents.perform(N1, List.of(remove), LIMIT)))
+                .as("declined, because the topology lacks the election")
+                .hasSize(1);
+        ASSIGNMENTS.wants(topology(moves, promoted.withPrimary(new Primary(mine.term(), N1))));
         assertThat(join(n2.agents.perform(N1, List.of(remove), LIMIT))).isEmpty();
         n1.await("removed", () -> !n1.status(P).orElseThrow().membership().contains(N2));
         assertThat(n1.read(P, "k", ReadLevel.STRONG)).containsExactly(7);
@@ -295,14 +303,6 @@ class NodeAgentTest {
 
     private static void perform(ReplicaCommand command) {
         assertThat(join(n1.agents.perform(N2, List.of(command), LIMIT))).isEmpty();
-    }
-
-    private static Topology topology(Moves moves, List<NodeId> holders) {
-        var moved = TABLE.newPartition(P.partition(), holders.subList(0, 1));
-        for (NodeId learner : holders.subList(1, holders.size())) {
-            moved = moved.with(ReplicaInfo.learner(learner));
-        }
-        return topology(moves, moved);
     }
 
     private static Topology topology(Moves moves, PartitionInfo moved) {

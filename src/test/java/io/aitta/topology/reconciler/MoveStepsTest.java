@@ -24,6 +24,7 @@ import io.aitta.topology.Moves;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.PlannedMove;
+import io.aitta.topology.Primary;
 import io.aitta.topology.ReplicaInfo.Role;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
@@ -287,6 +288,15 @@ class MoveStepsTest {
         }
 
         @Test
+        void aPrimaryChangesNoMemberUntilItsTopologyHasItsTerm() {
+            var partition = PartitionInfo.bootstrapped(P, Groups.ids("n1", "n2", "n3", "n4"));
+            Topology beforeElection = unreported(partition, new Moves(1, List.of(REPLACE), List.of(), false));
+            assertThat(allowed(beforeElection)).isEmpty();
+            assertThat(MoveSteps.allows(beforeElection, new ReplicaCommand.Transfer(P, id("n2"), TERM, id("n3"))))
+                    .isTrue();
+        }
+
+        @Test
         void aLateRemovalOfTheOldVoterIsNotAllowedWhileItsSuccessorIsALearner() {
             var partition = PartitionInfo.bootstrapped(P, Groups.ids("n1", "n2", "n3", "n4"))
                     .withDemoted(id("n4"));
@@ -352,6 +362,10 @@ class MoveStepsTest {
     }
 
     private static Topology topology(PartitionInfo partition, Moves moves) {
+        return unreported(partition.withPrimary(new Primary(TERM, id("n2"))), moves);
+    }
+
+    private static Topology unreported(PartitionInfo partition, Moves moves) {
         var nodes = Stream.of("n1", "n2", "n3", "n4")
                 .map(node -> NodeInfo.unregistered(id(node), "i-" + node, "h", 1, 2, 3, "z", 1))
                 .toList();

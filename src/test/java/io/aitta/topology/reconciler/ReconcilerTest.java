@@ -253,6 +253,16 @@ class ReconcilerTest {
     }
 
     @Test
+    void aCommandIsResentAtOnceWhenItsNodeHasANewerTopology() {
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
+        report(group(id(0), "n1", "n2", "n3").atEpoch(new Epoch(epoch)));
+        assertThat(decide().commands()).hasSize(1);
+        report(group(id(0), "n1", "n2", "n3").atEpoch(new Epoch(epoch + 1)));
+        assertThat(decide().commands()).hasSize(1);
+        assertThat(decide().commands()).isEmpty();
+    }
+
+    @Test
     void aReportOfANodeThatDoesNotKnowTheMoveYetIsIgnored() {
         begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").atEpoch(new Epoch(epoch - 1)));

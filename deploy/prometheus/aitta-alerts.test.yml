@@ -195,9 +195,9 @@ tests:
     interval: 5m
     input_series:
       - {series: 'up{job="aitta", instance="b:7402"}', values: 1 0x11}
-      - {series: 'aitta_build_info{instance="b:7402", node="n2"}', values: 1 stale}
-      - {series: 'aitta_node_in_maintenance{instance="a:7402", node="n2"}', values: _ 1x5 stale}
-      - {series: 'aitta_replication_lag_entries{instance="a:7402", table="t", partition="0", replica="n2"}', values: 0 20000x11}
+      - {series: 'aitta_build_info{job="aitta", instance="b:7402", node="n2"}', values: 1 stale}
+      - {series: 'aitta_node_in_maintenance{job="aitta", instance="a:7402", node="n2"}', values: _ 1x5 stale}
+      - {series: 'aitta_replication_lag_entries{job="aitta", instance="a:7402", table="t", partition="0", replica="n2"}', values: 0 20000x11}
     alert_rule_test:
       - {eval_time: 30m, alertname: AittaNodeDown, exp_alerts: []}
       - {eval_time: 30m, alertname: AittaReplicaLags, exp_alerts: []}
@@ -243,3 +243,141 @@ tests:
               summary: 2 partitions have no quorum, counting internal ones
               description: They take no writes and no strong reads. aitta check names them, and the nodes to start.
               runbook: docs/operating/troubleshooting.md#quorum-lost
+
+  - name: a pod loses its address for more than a day
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="aitta-0"}', values: 1 stale}
+      - {series: 'up{job="aitta", instance="aitta-1"}', values: 1x320}
+      - {series: 'up{job="aitta", instance="aitta-2"}', values: 1x320}
+      - {series: 'aitta_nodes{job="aitta", instance="aitta-1", state="up"}', values: 3 2x319}
+      - {series: 'aitta_nodes{job="aitta", instance="aitta-1", state="down"}', values: 0 1x319}
+    promql_expr_test:
+      - eval_time: 0m
+        expr: &firing count by (alertname, namespace, instance) (ALERTS{alertstate="firing"})
+        exp_samples: []
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaTargetMissing"}', value: 1}
+      - eval_time: 26h
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaTargetMissing"}', value: 1}
+
+  - name: a target is gone, and no node reports the size of the cluster
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="aitta-0"}', values: 1 stale}
+      - {series: 'up{job="aitta", instance="aitta-1"}', values: 1x3}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaTargetMissing"}', value: 1}
+
+  - name: a target is gone because the cluster was scaled down
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="aitta-0"}', values: 1x4}
+      - {series: 'up{job="aitta", instance="aitta-1"}', values: 1 stale}
+      - {series: 'aitta_nodes{job="aitta", instance="aitta-0", state="up"}', values: 2 1x3}
+    promql_expr_test:
+      - {eval_time: 15m, expr: *firing, exp_samples: []}
+
+  - name: a target is gone during its maintenance, and later another one
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="aitta-0"}', values: 1 stale}
+      - {series: 'up{job="aitta", instance="aitta-1"}', values: 1x3 stale}
+      - {series: 'up{job="aitta", instance="aitta-2"}', values: 1x6}
+      - {series: 'aitta_build_info{job="aitta", instance="aitta-0", node="aitta-0"}', values: 1 stale}
+      - {series: 'aitta_node_in_maintenance{job="aitta", instance="aitta-2", node="aitta-0"}', values: 1x6}
+      - {series: 'aitta_nodes{job="aitta", instance="aitta-2", state="up"}', values: 2x6}
+      - {series: 'aitta_nodes{job="aitta", instance="aitta-2", state="maintenance"}', values: 1x6}
+    promql_expr_test:
+      - {eval_time: 15m, expr: *firing, exp_samples: []}
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaTargetMissing"}', value: 1}
+
+  - name: all targets of one cluster are gone, and later those of the other
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", namespace="a", instance="aitta-0"}', values: 1 stale}
+      - {series: 'up{job="aitta", namespace="b", instance="aitta-0"}', values: 1x3 stale}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaAllTargetsMissing", namespace="a"}', value: 1}
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaAllTargetsMissing", namespace="a"}', value: 1}
+          - {labels: '{alertname="AittaAllTargetsMissing", namespace="b"}', value: 1}
+      - eval_time: 25h
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaAllTargetsMissing"}', value: 1}
+
+  - name: two clusters with the same node names, of which one is in maintenance and the other has lost its quorum
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", namespace="a", instance="aitta-0"}', values: 1 0x3}
+      - {series: 'up{job="aitta", namespace="b", instance="aitta-0"}', values: 1 0x3}
+      - {series: 'aitta_build_info{job="aitta", namespace="a", instance="aitta-0", node="aitta-0"}', values: 1 stale}
+      - {series: 'aitta_build_info{job="aitta", namespace="b", instance="aitta-0", node="aitta-0"}', values: 1 stale}
+      - {series: 'aitta_node_in_maintenance{job="aitta", namespace="b", instance="aitta-1", node="aitta-0"}', values: 1x4}
+      - {series: 'aitta_partitions_without_quorum{job="aitta", namespace="a", instance="aitta-1"}', values: 9x4}
+      - {series: 'aitta_partitions_without_quorum{job="aitta", namespace="b", instance="aitta-1"}', values: 0x4}
+      - {series: 'aitta_orchestrator_here{job="aitta", namespace="a", instance="aitta-1"}', values: 1x4}
+      - {series: 'aitta_orchestrator_here{job="aitta", namespace="b", instance="aitta-1"}', values: 1x4}
+      - {series: 'aitta_topology_epoch{job="aitta", namespace="a", instance="aitta-1"}', values: 7x4}
+      - {series: 'aitta_topology_epoch{job="aitta", namespace="b", instance="aitta-1"}', values: 80x4}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaNodeDown", namespace="a", instance="aitta-0"}', value: 1}
+          - {labels: '{alertname="AittaQuorumLost", namespace="a"}', value: 1}
+
+  - name: the first INTERNAL error of a request and of a stream, a failed scrape, and the second errors
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="aitta-0"}', values: 1x4 0 1x6}
+      - {series: 'up{job="aitta", instance="aitta-1"}', values: 1x12}
+      - {series: 'process_uptime_seconds{job="aitta", instance="aitta-0"}', values: 1000+300x12}
+      - {series: 'aitta_request_duration_seconds_count{job="aitta", instance="aitta-0", outcome="fault"}', values: _ 1x3 stale 1x3 2x2}
+      - {series: 'aitta_streams_ended_total{job="aitta", instance="aitta-1", outcome="fault"}', values: _ 1x8 2x2}
+    promql_expr_test:
+      - {eval_time: 0m, expr: *firing, exp_samples: []}
+      - eval_time: 5m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaFaults", instance="aitta-0"}', value: 1}
+          - {labels: '{alertname="AittaFaults", instance="aitta-1"}', value: 1}
+      - {eval_time: 20m, expr: *firing, exp_samples: []}
+      - {eval_time: 35m, expr: *firing, exp_samples: []}
+      - eval_time: 50m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaFaults", instance="aitta-0"}', value: 1}
+          - {labels: '{alertname="AittaFaults", instance="aitta-1"}', value: 1}
+
+  - name: an INTERNAL error and a journal failure before the first scrape after a restart
+    interval: 5m
+    input_series:
+      - {series: 'up{job="aitta", instance="aitta-0"}', values: 1x3 0 1x5}
+      - {series: 'process_uptime_seconds{job="aitta", instance="aitta-0"}', values: 1000+300x3 stale 10+300x5}
+      - {series: 'aitta_request_duration_seconds_count{job="aitta", instance="aitta-0", outcome="fault"}', values: 1x3 stale 1x5}
+      - {series: 'aitta_journal_failures_total{job="aitta", instance="aitta-0"}', values: 0x3 stale 1x5}
+    promql_expr_test:
+      - {eval_time: 15m, expr: *firing, exp_samples: []}
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="AittaFaults", instance="aitta-0"}', value: 1}
+          - {labels: '{alertname="AittaJournalFails", instance="aitta-0"}', value: 1}
+      - {eval_time: 45m, expr: *firing, exp_samples: []}

@@ -1,13 +1,19 @@
 # Alerts for Aitta. Critical ones cannot wait. Each has a `runbook`: a section of the documentation.
 # A node in maintenance raises no alert by its absence. If another node fails meanwhile, that node's alerts fire.
+#
+# The labels job, cluster, namespace and service identify a cluster; any of them may be absent. Every aggregation and every
+# join keeps them, so that a healthy cluster cannot hide another one's problem.
 groups:
   - name: aitta
     rules:
       # aitta_build_info links the instance to the node's id. Maintenance lasts at most 24 hours.
-      - alert: AittaNodeDown
+      - record: instance:aitta_node_in_maintenance:group
         expr: >-
-          up{job="aitta"} == 0
-          unless on (instance) (last_over_time(aitta_build_info[25h]) and on (node) aitta_node_in_maintenance == 1)
+          group by (job, cluster, namespace, service, instance) (last_over_time(aitta_build_info[25h])
+          and on (job, cluster, namespace, service, node) aitta_node_in_maintenance == 1)
+
+      - alert: AittaNodeDown
+        expr: up{job="aitta"} == 0 unless on (job, cluster, namespace, service, instance) instance:aitta_node_in_maintenance:group
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -15,8 +21,35 @@ groups:
           description: "Its metrics have been missing for a minute. Partitions keep working while a majority of their replicas is up."
           runbook: docs/operating/troubleshooting.md#node-down
 
+      # Service discovery drops a pod without an address, so its `up` is absent instead of 0. The nodes know how many targets
+      # there should be, also after scaling down. If no node reports that, the targets of the last day are expected.
+      - alert: AittaTargetMissing
+        expr: >-
+          (max by (job, cluster, namespace, service) (sum without (state) (aitta_nodes{state!="joining"}))
+          or count by (job, cluster, namespace, service) (last_over_time(up{job="aitta"}[1d])))
+          - count by (job, cluster, namespace, service) (up{job="aitta"}
+          or on (job, cluster, namespace, service, instance) instance:aitta_node_in_maintenance:group) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no target for {{ $value }} of the cluster's nodes"
+          description: "A pod is missing or Pending, or a node is not in the scrape configuration. aitta node list shows which nodes are down."
+          runbook: docs/operating/troubleshooting.md#target-missing
+
+      - alert: AittaAllTargetsMissing
+        expr: >-
+          (group by (job, cluster, namespace, service) (last_over_time(up{job="aitta"}[1d]))
+          unless on (job, cluster, namespace, service) up{job="aitta"})
+          or on () absent(up{job="aitta"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no target for any node of the cluster"
+          description: "All pods are gone, or service discovery no longer finds them. No other alert can fire for this cluster."
+          runbook: docs/operating/troubleshooting.md#target-missing
+
       - alert: AittaNodeNotReady
-        expr: aitta_node_ready == 0 unless on (instance) (aitta_build_info and on (node) aitta_node_in_maintenance == 1)
+        expr: aitta_node_ready == 0 unless on (job, cluster, namespace, service, instance) instance:aitta_node_in_maintenance:group
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -35,8 +68,8 @@ groups:
 
       - alert: AittaPartitionWithoutPrimary
         expr: >-
-          min by (table, partition) (aitta_partition_has_primary
-          unless on (instance) (aitta_build_info and on (node) aitta_node_in_maintenance == 1)) == 0
+          min by (job, cluster, namespace, service, table, partition) (aitta_partition_has_primary
+          unless on (job, cluster, namespace, service, instance) instance:aitta_node_in_maintenance:group) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -47,7 +80,7 @@ groups:
       # The lowest count is the true one, because a node that is cut off sees all others as down.
       # An idle replica still knows its old primary, so AittaPartitionWithoutPrimary may not fire.
       - alert: AittaQuorumLost
-        expr: min(sum without (kind) (aitta_partitions_without_quorum)) > 0
+        expr: min by (job, cluster, namespace, service) (sum without (kind) (aitta_partitions_without_quorum)) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -56,7 +89,7 @@ groups:
           runbook: docs/operating/troubleshooting.md#quorum-lost
 
       - alert: AittaUnderReplicated
-        expr: min(sum without (kind) (aitta_partitions_under_replicated)) > 0
+        expr: min by (job, cluster, namespace, service) (sum without (kind) (aitta_partitions_under_replicated)) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -66,8 +99,9 @@ groups:
 
       - alert: AittaReplicaLags
         expr: >-
-          max by (table, partition, replica) (aitta_replication_lag_entries) > 10000
-          unless on (replica) label_replace(aitta_node_in_maintenance == 1, "replica", "$1", "node", "(.*)")
+          max by (job, cluster, namespace, service, table, partition, replica) (aitta_replication_lag_entries) > 10000
+          unless on (job, cluster, namespace, service, replica)
+          label_replace(aitta_node_in_maintenance == 1, "replica", "$1", "node", "(.*)")
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -77,8 +111,9 @@ groups:
 
       - alert: AittaLearnerLags
         expr: >-
-          max by (replica) (aitta_learner_lag_seconds) > 60
-          unless on (replica) label_replace(aitta_node_in_maintenance == 1, "replica", "$1", "node", "(.*)")
+          max by (job, cluster, namespace, service, replica) (aitta_learner_lag_seconds) > 60
+          unless on (job, cluster, namespace, service, replica)
+          label_replace(aitta_node_in_maintenance == 1, "replica", "$1", "node", "(.*)")
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -88,8 +123,9 @@ groups:
 
       - alert: AittaRequestsFail
         expr: >-
-          sum(rate(aitta_request_duration_seconds_count{outcome=~"unavailable|late|unknown|overloaded|fault"}[5m]))
-          / sum(rate(aitta_request_duration_seconds_count[5m])) > 0.01
+          sum by (job, cluster, namespace, service)
+          (rate(aitta_request_duration_seconds_count{outcome=~"unavailable|late|unknown|overloaded|fault"}[5m]))
+          / sum by (job, cluster, namespace, service) (rate(aitta_request_duration_seconds_count[5m])) > 0.01
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -97,16 +133,25 @@ groups:
           description: "aitta_errors_total shows the reasons, and the nodes' logs have a line for each error."
           runbook: docs/operating/troubleshooting.md#start-here
 
+      # The first error creates its series with the value 1, which increase() does not count. So a new series is an error too,
+      # unless it only looks new because a scrape of the running node failed ten minutes ago.
       - alert: AittaFaults
-        expr: sum by (instance) (increase(aitta_request_duration_seconds_count{outcome="fault"}[10m])) > 0
+        expr: >-
+          group by (job, cluster, namespace, service, instance) (
+          increase(aitta_request_duration_seconds_count{outcome="fault"}[10m]) > 0
+          or increase(aitta_streams_ended_total{outcome="fault"}[10m]) > 0
+          or ({__name__=~"aitta_request_duration_seconds_count|aitta_streams_ended_total", outcome="fault"}
+          unless {__name__=~"aitta_request_duration_seconds_count|aitta_streams_ended_total", outcome="fault"} offset 10m
+          unless on (job, cluster, namespace, service, instance) (up offset 10m == 0 and process_uptime_seconds > 600)))
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} returned INTERNAL"
           description: "This is a bug in Aitta. The node's log has the stack trace; please report it."
           runbook: docs/operating/monitoring.md#logging
 
+      # increase() does not count a failure before the node's first scrape.
       - alert: AittaJournalFails
-        expr: increase(aitta_journal_failures_total[10m]) > 0
+        expr: increase(aitta_journal_failures_total[10m]) > 0 or (aitta_journal_failures_total > 0 and process_uptime_seconds < 600)
         labels: {severity: critical}
         annotations:
           summary: "The journal of node {{ $labels.instance }} failed"
@@ -115,7 +160,8 @@ groups:
 
       - alert: AittaSlowFsync
         expr: >-
-          histogram_quantile(0.99, sum by (instance, le) (rate(aitta_journal_fsync_duration_seconds_bucket[5m]))) > 0.25
+          histogram_quantile(0.99, sum by (job, cluster, namespace, service, instance, le)
+          (rate(aitta_journal_fsync_duration_seconds_bucket[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -127,8 +173,8 @@ groups:
       - alert: AittaDiskSlowerThanOthers
         expr: >-
           rate(aitta_journal_fsync_duration_seconds_sum[5m]) / rate(aitta_journal_fsync_duration_seconds_count[5m]) > 0.02
-          > 5 * scalar(quantile(0.5,
-          rate(aitta_journal_fsync_duration_seconds_sum[5m]) / (rate(aitta_journal_fsync_duration_seconds_count[5m]) > 0)))
+          > on (job, cluster, namespace, service) group_left () 5 * quantile by (job, cluster, namespace, service) (0.5,
+          rate(aitta_journal_fsync_duration_seconds_sum[5m]) / (rate(aitta_journal_fsync_duration_seconds_count[5m]) > 0))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -139,8 +185,9 @@ groups:
       # Raise the limits if the application is meant to have such a key, for example a queue.
       - alert: AittaHotKey
         expr: >-
-          sum(aitta_hottest_key_requests_per_second
-          > on (instance) 0.05 * sum by (instance) (rate(aitta_request_duration_seconds_count[1m]))) > 1000
+          sum by (job, cluster, namespace, service) (aitta_hottest_key_requests_per_second
+          > on (job, cluster, namespace, service, instance)
+          0.05 * sum by (job, cluster, namespace, service, instance) (rate(aitta_request_duration_seconds_count[1m]))) > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -149,7 +196,7 @@ groups:
           runbook: docs/operating/troubleshooting.md#hot-key
 
       - alert: AittaSlowScripts
-        expr: sum(avg_over_time(aitta_slow_execution_threads[5m])) > 0.1
+        expr: sum by (job, cluster, namespace, service) (avg_over_time(aitta_slow_execution_threads[5m])) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -159,8 +206,8 @@ groups:
 
       - alert: AittaRequestFlood
         expr: >-
-          sum(rate(aitta_request_duration_seconds_count[5m])) > 5000
-          > 3 * sum(rate(aitta_request_duration_seconds_count[10m] offset 1h))
+          sum by (job, cluster, namespace, service) (rate(aitta_request_duration_seconds_count[5m])) > 5000
+          > 3 * sum by (job, cluster, namespace, service) (rate(aitta_request_duration_seconds_count[10m] offset 1h))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -178,7 +225,7 @@ groups:
           runbook: docs/operating/troubleshooting.md#journal-or-store-fails
 
       - alert: AittaExpiryLags
-        expr: max by (table, partition) (aitta_expiry_lag_seconds) > 30
+        expr: max by (job, cluster, namespace, service, table, partition) (aitta_expiry_lag_seconds) > 30
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -205,7 +252,9 @@ groups:
           runbook: docs/operating/troubleshooting.md#disk-filling-up
 
       - alert: AittaMemoryNearLimit
-        expr: process_resident_memory_bytes / process_memory_limit_bytes > 0.9 and on (instance) aitta_build_info
+        expr: >-
+          process_resident_memory_bytes / process_memory_limit_bytes > 0.9
+          and on (job, cluster, namespace, service, instance) aitta_build_info
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -241,7 +290,7 @@ groups:
           runbook: docs/operating/troubleshooting.md#certificate-expired
 
       - alert: AittaTokenExpiresSoon
-        expr: min(aitta_token_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        expr: min by (job, cluster, namespace, service) (aitta_token_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -260,7 +309,7 @@ groups:
 
       # For a daily backup. Change both times to fit your schedule.
       - alert: AittaBackupTooOld
-        expr: time() - (max(aitta_backup_last_success_timestamp_seconds) > 0) > 26 * 3600
+        expr: time() - (max by (job, cluster, namespace, service) (aitta_backup_last_success_timestamp_seconds) > 0) > 26 * 3600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -270,7 +319,7 @@ groups:
 
       # The backup reports every 30 s to any one node. The metric is 0 if the backups are not continuous.
       - alert: AittaContinuousBackupLags
-        expr: time() - (max(aitta_backup_continuous_timestamp_seconds) > 0) > 120
+        expr: time() - (max by (job, cluster, namespace, service) (aitta_backup_continuous_timestamp_seconds) > 0) > 120
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -279,7 +328,7 @@ groups:
           runbook: docs/operating/backup.md#continuous-backup
 
       - alert: AittaNoBackup
-        expr: max(aitta_backup_last_success_timestamp_seconds) == 0
+        expr: max by (job, cluster, namespace, service) (aitta_backup_last_success_timestamp_seconds) == 0
         for: 26h
         labels: {severity: warning}
         annotations:
@@ -297,7 +346,7 @@ groups:
           runbook: docs/operating/sizing.md#binlog-retention
 
       - alert: AittaRequestsAreRejected
-        expr: sum by (instance) (rate(aitta_errors_total{reason="OVERLOADED"}[5m])) > 1
+        expr: sum by (job, cluster, namespace, service, instance) (rate(aitta_errors_total{reason="OVERLOADED"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -306,7 +355,9 @@ groups:
           runbook: docs/operating/troubleshooting.md#flooding-user
 
       - alert: AittaTopologyDiffers
-        expr: max(aitta_topology_epoch) - min(aitta_topology_epoch) > 0
+        expr: >-
+          max by (job, cluster, namespace, service) (aitta_topology_epoch)
+          - min by (job, cluster, namespace, service) (aitta_topology_epoch) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -315,7 +366,7 @@ groups:
           runbook: docs/operating/troubleshooting.md#node-unhealthy
 
       - alert: AittaOrchestrators
-        expr: sum(aitta_orchestrator_here) != 1
+        expr: sum by (job, cluster, namespace, service) (aitta_orchestrator_here) != 1
         for: 5m
         labels: {severity: warning}
         annotations:

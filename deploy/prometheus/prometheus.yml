@@ -1,5 +1,6 @@
 # Makes Prometheus monitor Aitta. The targets are the nodes of deploy/docker/compose.yaml; replace them by your own. If
 # the nodes require tokens, add one with the role monitor: authorization: {credentials_file: /etc/prometheus/token}.
+# List a second cluster in the same job, as another entry of static_configs with labels: {cluster: NAME}.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

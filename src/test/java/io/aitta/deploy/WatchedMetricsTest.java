@@ -63,13 +63,27 @@ class WatchedMetricsTest {
     void alertRulesUseExistingMetricsAndGiveAdvice() throws IOException {
         var names = new TreeSet<String>();
         for (JsonNode rule : rules()) {
+            assertThat(known()).containsAll(used(List.of(rule.get("expr").asText())));
+            if (rule.has("record")) {
+                continue;
+            }
             assertThat(names.add(rule.get("alert").asText()))
                     .as("%s twice", rule)
                     .isTrue();
             assertThat(rule.at("/labels/severity").asText()).isIn("critical", "warning");
             assertThat(rule.at("/annotations/summary").asText()).isNotBlank();
             assertThat(rule.at("/annotations/description").asText()).isNotBlank();
-            assertThat(known()).containsAll(used(List.of(rule.get("expr").asText())));
+        }
+    }
+
+    @Test
+    void noRuleMixesTheSeriesOfTwoClusters() throws IOException {
+        for (JsonNode rule : rules()) {
+            assertThat(rule.get("expr").asText().replace("or on () absent(", ""))
+                    .as("an aggregation without labels")
+                    .doesNotContainPattern("\\b(sum|min|max|avg|count|group|quantile|topk|bottomk|scalar) ?\\(")
+                    .as("an aggregation or a join without the labels of the cluster")
+                    .doesNotContainPattern("\\b(by|on) ?\\((?!job, cluster, namespace, service\\b)");
         }
     }
 

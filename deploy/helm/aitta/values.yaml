@@ -59,7 +59,8 @@ affinity: {}
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
-# The chart adds the labelSelector.
+# The chart adds the labelSelector, and nodeTaintsPolicy: Honor. If there are more pods than usable machines, pods share
+# machines. With minDomains: 3 in the first entry, a pod stays Pending instead while fewer than three machines are usable.
 topologySpreadConstraints:
   - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule}
   - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}

@@ -39,9 +39,10 @@ spec:
       {{- end }}
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
-        {{- $selector := dict "labelSelector" (dict "matchLabels" (include "aitta.nodeLabels" $ | fromYaml)) }}
+        {{- /* Kubernetes would count a tainted machine, such as that of the control plane, as one with 0 pods. No other could get a second pod. */}}
+        {{- $defaults := dict "nodeTaintsPolicy" "Honor" "labelSelector" (dict "matchLabels" (include "aitta.nodeLabels" $ | fromYaml)) }}
         {{- range . }}
-        - {{ merge (deepCopy .) $selector | toYaml | indent 10 | trim }}
+        - {{ merge (deepCopy .) $defaults | toYaml | indent 10 | trim }}
         {{- end }}
       {{- end }}
       containers:

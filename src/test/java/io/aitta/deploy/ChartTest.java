@@ -152,6 +152,13 @@ class ChartTest {
     }
 
     @Test
+    void theSpreadLeavesOutTaintedMachinesUnlessAConstraintSaysOtherwise() throws Exception {
+        assertThat(render("").get(NODES).findValuesAsText("nodeTaintsPolicy")).containsExactly("Honor", "Honor");
+        var own = render("topologySpreadConstraints: [{topologyKey: a}, {topologyKey: b, nodeTaintsPolicy: Ignore}]");
+        assertThat(own.get(NODES).findValuesAsText("nodeTaintsPolicy")).containsExactly("Honor", "Ignore");
+    }
+
+    @Test
     void portsProbesAndTimeoutsAgreeWithTheNode() throws Exception {
         var objects = render("");
         var settings = settings(objects, 2);

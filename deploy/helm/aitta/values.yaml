@@ -114,7 +114,7 @@ s3:
   # S3, AWS_ENDPOINT_URL. Empty: they come from jobs.extraEnv, or from the role of the pod.
   secret: aitta-s3
 
-# The pods that back up, restore and scale down.
+# The pods that back up, restore, scale down, and check an upgrade.
 jobs:
   resources:
     requests: {cpu: 250m, memory: 256Mi}

@@ -112,6 +112,46 @@ class ChartTest {
         }
     }
 
+    @Test
+    void anUpgradeIsCheckedIfItReplacesPodsThatServe() throws Exception {
+        String always = "pre-upgrade,pre-rollback";
+        JsonNode job = render("").get("Job shop-check");
+        assertThat(job.findValuesAsText("helm.sh/hook")).containsExactly(always);
+        assertThat(texts(job.findValue("command"))).endsWith("shop", "3", DOMAIN);
+        try (var api = new KubernetesApi(Files.createDirectory(dir.resolve("api")))) {
+            api.start();
+            helm("", "install", "shop", "--create-namespace", "--kubeconfig=" + api.kubeconfig())
+                    .succeeded();
+            assertThat(hooksOfTheCheck(api, "image: {tag: new}"))
+                    .as("no pod is ready")
+                    .isEqualTo("pre-rollback");
+
+            String status = "--patch={\"status\": {\"replicas\": 3, \"readyReplicas\": 2}}";
+            api.kubectl("patch", "-n", "db", "statefulset/shop", "--subresource=status", status)
+                    .succeeded();
+            assertThat(hooksOfTheCheck(api, "image: {tag: new}")).isEqualTo(always);
+            assertThat(hooksOfTheCheck(api, "{replicas: 4, backup: {location: 's3://a'}}"))
+                    .isEqualTo("pre-rollback");
+
+            api.kubectl("annotate", "-n", "db", "statefulset/shop", "checksum/pod-")
+                    .succeeded();
+            assertThat(hooksOfTheCheck(api, "")).as("an older chart").isEqualTo(always);
+        }
+    }
+
+    private String hooksOfTheCheck(KubernetesApi api, String values) throws Exception {
+        String job = helm(
+                        values,
+                        "template",
+                        "shop",
+                        "--is-upgrade",
+                        "--dry-run=server",
+                        "--kubeconfig=" + api.kubeconfig(),
+                        "--show-only=templates/check-restart.yaml")
+                .succeeded();
+        return DeployFiles.tree(job).findValue("helm.sh/hook").asText();
+    }
+
     /** The server checks pod templates less strictly than pods, so it also gets the pods that the controllers would create. */
     private Outcome dryRun(KubernetesApi api, String values) throws Exception {
         var objects = new ArrayList<JsonNode>();
@@ -261,8 +301,13 @@ class ChartTest {
                 .contains("AITTA_LOG_FORMAT", "/etc/quotas", "\"fast\"", "podAntiAffinity", "\"team\"");
         assertThat(objects.get("NetworkPolicy shop").toString()).contains("monitoring", "4317", "6432");
         JsonNode values = DeployFiles.tree(EVERYTHING);
-        for (String name :
-                List.of(NODES, "CronJob shop-backup", "Job shop-restore", "Job shop-drain", "Job shop-remove")) {
+        for (String name : List.of(
+                NODES,
+                "CronJob shop-backup",
+                "Job shop-restore",
+                "Job shop-check",
+                "Job shop-drain",
+                "Job shop-remove")) {
             JsonNode pod = objects.get(name).findValue("template").get("spec");
             assertThat(pod.at("/containers/0/image").asText()).isEqualTo("my/aitta:1.2");
             for (String key : List.of("imagePullSecrets", "nodeSelector", "tolerations")) {
@@ -393,7 +438,9 @@ class ChartTest {
         var command = new ArrayList<>(List.of("helm"));
         command.addAll(List.of(arguments));
         command.addAll(List.of(CHART.toString(), "--namespace=db", "--values=" + file));
-        return Outcome.of(new ProcessBuilder(command), dir);
+        var helm = new ProcessBuilder(command);
+        helm.environment().put("KUBECACHEDIR", dir.resolve("cache").toString());
+        return Outcome.of(helm, dir);
     }
 
     /** The settings with which a pod starts, with the test's directory in place of /etc/aitta. */

@@ -21,7 +21,6 @@ final class KubernetesApi implements AutoCloseable {
     private final Path dir;
     private final List<Process> servers = new ArrayList<>();
     private final String token = UUID.randomUUID().toString();
-    private int port;
 
     /** @param dir exists */
     KubernetesApi(Path dir) {
@@ -41,7 +40,6 @@ final class KubernetesApi implements AutoCloseable {
                 .encodeToString(keys.generateKeyPair().getPrivate().getEncoded());
         Files.writeString(dir.resolve("key"), "-----BEGIN PRIVATE KEY-----\n" + key + "\n-----END PRIVATE KEY-----\n");
         Files.writeString(dir.resolve("tokens"), token + ",admin,admin,system:masters\n");
-        Files.writeString(dir.resolve("kubeconfig"), "");
         // Unix sockets in the working directory, whose names must look like HOST:PORT.
         String etcd = "unix://clients:1";
         serve(
@@ -51,9 +49,19 @@ final class KubernetesApi implements AutoCloseable {
                 "--advertise-client-urls=" + etcd,
                 "--listen-peer-urls=unix://peers:1");
         await("etcd listens", () -> Files.exists(dir.resolve("clients:1")));
+        int port;
         try (var free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             port = free.getLocalPort();
         }
+        Files.writeString(
+                kubeconfig(),
+                """
+                clusters: [{name: test, cluster: {server: "https://127.0.0.1:%d", insecure-skip-tls-verify: true}}]
+                users: [{name: test, user: {token: "%s"}}]
+                contexts: [{name: test, context: {cluster: test, user: test}}]
+                current-context: test
+                """
+                        .formatted(port, token));
         serve(
                 "kube-apiserver",
                 "--etcd-servers=" + etcd,
@@ -74,14 +82,13 @@ final class KubernetesApi implements AutoCloseable {
         await("the API server is ready", () -> kubectl("get", "--raw=/readyz").code() == 0);
     }
 
+    /** The file with which clients connect. It exists after {@link #start}. */
+    Path kubeconfig() {
+        return dir.resolve("kubeconfig");
+    }
+
     Outcome kubectl(String... arguments) throws IOException, InterruptedException {
-        var command = new ArrayList<>(List.of(
-                "kubectl",
-                "--kubeconfig=kubeconfig",
-                "--cache-dir=cache",
-                "--server=https://127.0.0.1:" + port,
-                "--insecure-skip-tls-verify",
-                "--token=" + token));
+        var command = new ArrayList<>(List.of("kubectl", "--kubeconfig=kubeconfig", "--cache-dir=cache"));
         command.addAll(List.of(arguments));
         return Outcome.of(new ProcessBuilder(command).directory(dir.toFile()), dir);
     }

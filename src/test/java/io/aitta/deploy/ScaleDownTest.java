@@ -2,7 +2,6 @@ package io.aitta.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -50,19 +49,12 @@ class ScaleDownTest {
 
     /** Scales the release "db" down to 3. */
     private Outcome run(String step, String failingCommand, boolean hasFourthPod) throws Exception {
-        program(
+        var hook = new HookScript(dir);
+        hook.program(
                 "aitta",
                 "shift 2; case \"$*\" in '" + failingCommand + "') exit 3 ;; 'node list') echo '" + NODES
                         + "' ;; *) echo \"$*\" ;; esac");
-        program("getent", hasFourthPod ? "[ \"$2\" = db-3.nodes ]" : "exit 2");
-        var script = new ProcessBuilder(
-                DeployFiles.DEPLOY.resolve("helm/aitta/files/scale-down").toString(), step, "db", "3", "nodes");
-        script.environment().merge("PATH", dir.toString(), (rest, first) -> first + ":" + rest);
-        return Outcome.of(script, dir);
-    }
-
-    private void program(String name, String code) throws Exception {
-        Path file = Files.writeString(dir.resolve(name), "#!/bin/sh\n" + code + "\n");
-        assertThat(file.toFile().setExecutable(true)).isTrue();
+        hook.program("getent", hasFourthPod ? "[ \"$2\" = db-3.nodes ]" : "exit 2");
+        return hook.run("scale-down", step, "db", "3", "nodes");
     }
 }

@@ -29,7 +29,6 @@ import java.util.function.Supplier;
  */
 final class RaftDriver {
     private static final Input DURABLE = new Input.Durable();
-    private static final Runnable NOTHING = () -> {};
 
     private enum Timer {
         WAKE_UP,
@@ -88,7 +87,7 @@ final class RaftDriver {
     }
 
     void decide(Input input) {
-        carryOut(raft.decide(input, local.nowNanos()), NOTHING);
+        carryOut(raft.decide(input, local.nowNanos()), () -> {});
     }
 
     /** Handles an input that changes nothing durable, and publishes no status. */
@@ -220,7 +219,7 @@ final class RaftDriver {
     private void append(byte[] entry) {
         var ready = raft.decide(new Input.Propose(entry), local.nowNanos());
         Invariant.check(!ready.events().isEmpty(), "an entry was evaluated, but is not appended to the log");
-        carryOut(ready, NOTHING);
+        carryOut(ready, () -> {});
     }
 
     void splitIfDue() {

@@ -22,6 +22,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "tools/compare",
         subcommands = {
+            TurnsCompare.class,
             ApplicationCompare.class,
             LatencyCompare.class,
             RoutineTrial.class,

@@ -1,5 +1,6 @@
 package io.aitta.platform.security;
 
+import io.aitta.common.ByteOrderMark;
 import io.aitta.platform.config.ConfigException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -43,7 +44,7 @@ final class SecurityFile {
      */
     static void forEachEntry(List<String> lines, String file, Consumer<String> reader) {
         for (int i = 0; i < lines.size(); i++) {
-            String line = lines.get(i).strip();
+            String line = ByteOrderMark.strip(lines.get(i)).strip();
             if (!line.isEmpty() && !line.startsWith("#")) {
                 try {
                     reader.accept(line);

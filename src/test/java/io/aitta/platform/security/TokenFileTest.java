@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.platform.config.ConfigException;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,6 +36,15 @@ class TokenFileTest {
         var holder = one("ops " + HASH + " admin");
         assertThat(holder.has(Role.ADMIN, Grant.ALL)).isTrue();
         assertThat(holder.has(Role.READ_WRITE, "any")).isTrue();
+    }
+
+    @Test
+    void aFileMayBeginWithAByteOrderMark(@TempDir Path dir) throws IOException {
+        for (String start : List.of("\ufeff", "\ufeff# Saved on Windows\r\n")) {
+            var file = Files.writeString(dir.resolve("tokens"), start + "ops " + HASH + " admin\r\n");
+            assertThat(TokenFile.read(file).holderOf(HASH).map(TokenEntry::name))
+                    .contains("ops");
+        }
     }
 
     @Test

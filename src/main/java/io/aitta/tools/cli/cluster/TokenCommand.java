@@ -1,5 +1,6 @@
 package io.aitta.tools.cli.cluster;
 
+import io.aitta.common.ByteOrderMark;
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
@@ -88,8 +89,9 @@ final class TokenCommand extends CommandGroup {
     static final class HashCommand extends CliCommand {
         @Override
         public Integer call() {
-            String token =
-                    ValueFiles.read(stdin(), "standard input").toStringUtf8().strip();
+            String token = ByteOrderMark.strip(
+                            ValueFiles.read(stdin(), "standard input").toStringUtf8())
+                    .strip();
             if (!ConnectionSecurity.isToken(token)) {
                 throw CommandException.badInput("standard input must be one token and nothing else");
             }

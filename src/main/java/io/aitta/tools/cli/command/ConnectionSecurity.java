@@ -2,6 +2,7 @@ package io.aitta.tools.cli.command;
 
 import io.aitta.client.AittaClient;
 import io.aitta.client.Endpoint;
+import io.aitta.common.ByteOrderMark;
 import io.aitta.common.Plaintext;
 import io.aitta.platform.config.LocalPaths;
 import io.aitta.tools.cli.text.Text;
@@ -104,10 +105,11 @@ public record ConnectionSecurity(
     /** Reads the token file. Fails with bad input if it cannot be used. */
     public String token() {
         try (var file = Files.newInputStream(LocalPaths.of(tokenFile))) {
-            String token = new String(file.readNBytes(2 * MAX_CHARACTERS), StandardCharsets.UTF_8).strip();
+            String token = ByteOrderMark.strip(new String(file.readNBytes(2 * MAX_CHARACTERS), StandardCharsets.UTF_8))
+                    .strip();
             if (token.length() > MAX_CHARACTERS || !isToken(token)) {
                 throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
-                        + " must hold one token and nothing else");
+                        + " must be UTF-8, and must hold one token and nothing else");
             }
             return token;
         } catch (IOException e) {

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.platform.security.TokenAuthorizer;
 import io.aitta.platform.security.TokenFile;
+import io.aitta.platform.security.Tokens;
 import io.aitta.tools.cli.Shell;
+import io.aitta.tools.cli.command.ConnectionSecurity;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -45,6 +47,16 @@ class TokenCommandTest {
         shell.withInput("abc\n")
                 .run("token", "hash")
                 .prints("sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\n");
+    }
+
+    @Test
+    void aByteOrderMarkIsNoPartOfAToken(@TempDir Path dir) throws Exception {
+        String saved = "\ufeffabc\r\n";
+        var file = Files.writeString(dir.resolve("token"), saved);
+
+        assertThat(new ConnectionSecurity(false, "", file.toString(), "", "", false).token())
+                .isEqualTo("abc");
+        shell.withInput(saved).run("token", "hash").prints(Tokens.hashed("abc") + "\n");
     }
 
     @Test

@@ -18,6 +18,26 @@ public final class OutsideText {
         return line(text, NAME_CHARACTERS);
     }
 
+    /** Like {@link #name}, but in quotes, and also with escapes for what looks like a space or like nothing. */
+    public static String quoted(String text) {
+        var shown = new StringBuilder("'");
+        name(text)
+                .codePoints()
+                .forEach(point -> shown.append(isInvisible(point) ? escapeOf(point) : Character.toString(point)));
+        return shown.append('\'').toString();
+    }
+
+    private static boolean isInvisible(int point) {
+        int type = Character.getType(point);
+        return type == Character.FORMAT
+                || type == Character.SURROGATE
+                || (type == Character.SPACE_SEPARATOR && point != ' ');
+    }
+
+    private static String escapeOf(int point) {
+        return String.format(Locale.ROOT, point > 0xff ? "\\u%04x" : "\\x%02x", point);
+    }
+
     /** Formats a whole message, which may contain outside text anywhere. The middle is cut, because the end has the cause or advice. */
     public static String line(String text) {
         int half = LINE_CHARACTERS / 2;
@@ -45,7 +65,7 @@ public final class OutsideText {
         while (next < text.length() && shown.length() < maxCharacters) {
             char character = text.charAt(next++);
             if (isControl(character) && allowed.indexOf(character) < 0) {
-                shown.append(String.format(Locale.ROOT, character > 0xff ? "\\u%04x" : "\\x%02x", (int) character));
+                shown.append(escapeOf(character));
             } else {
                 shown.append(character);
             }

@@ -2,13 +2,14 @@ package io.aitta.redis.json;
 
 import com.fasterxml.jackson.core.io.NumberInput;
 import com.fasterxml.jackson.core.io.NumberOutput;
+import java.math.BigDecimal;
 import java.math.BigInteger;
 
 /**
  * The canonical text of numbers. As in Redis, an integer from -2^63 to 2^64 - 1 is exact, and any other number is a
  * double. The text of a double has a point or an exponent, so a number keeps its type.
  */
-final class JsonNumbers {
+public final class JsonNumbers {
     /** Every integer of up to this many characters fits into a long. */
     private static final int SHORT_INTEGER = 18;
 
@@ -17,7 +18,21 @@ final class JsonNumbers {
 
     private static final int MAX_LEADING_ZEROS = 4;
 
+    /** Any double can be written with this many digits. */
+    private static final int DOUBLE_DIGITS = 17;
+
     private JsonNumbers() {}
+
+    /** Whether a valid JSON number is within the range and the precision of a document's numbers. */
+    public static boolean fits(String text, boolean isInteger) {
+        if (isInteger) {
+            return text.length() <= SHORT_INTEGER || fits64Bits(new BigInteger(text));
+        }
+        int exponent = Math.max(text.indexOf('e'), text.indexOf('E'));
+        var digits = new BigDecimal(exponent < 0 ? text : text.substring(0, exponent)).stripTrailingZeros();
+        double number = parse(text);
+        return Double.isFinite(number) && (number != 0 || digits.signum() == 0) && digits.precision() <= DOUBLE_DIGITS;
+    }
 
     /** @param text a valid JSON number */
     static String canonical(String text, boolean isInteger) {

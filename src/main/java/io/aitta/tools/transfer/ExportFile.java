@@ -143,7 +143,7 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     private static boolean isComplete(Path file, RowFormat format) throws IOException {
         try (var in = Files.newInputStream(file)) {
             try {
-                var reader = format.read(in);
+                var reader = new RowReader(in, ReadOptions.of(format), (notice, line) -> {});
                 while (reader.next() != null) {
                     // The reader counts the rows.
                 }

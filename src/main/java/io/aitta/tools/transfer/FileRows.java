@@ -7,6 +7,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Path;
+import java.util.Optional;
+import java.util.function.ObjLongConsumer;
 import java.util.function.UnaryOperator;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -16,8 +18,23 @@ import org.jspecify.annotations.Nullable;
  * The checkpoint's cursor is a checksum of these rows, so the rows after them may be corrected, but no others.
  *
  * @param isPartial whether rows of the export were left out on purpose. Otherwise that is a failure after the last row
+ * @param notices gets what the file has besides its rows, with the number of a line
  */
-public record FileRows(InputStream in, RowFormat format, boolean isPartial) implements Pump.Source<FileRows.Line> {
+public record FileRows(
+        InputStream in, ReadOptions options, boolean isPartial, KeyCheck keys, ObjLongConsumer<String> notices)
+        implements Pump.Source<FileRows.Line> {
+    /** Sees the keys of all rows, also of those that a resumed import skips. */
+    public interface KeyCheck {
+        KeyCheck NONE = new KeyCheck() {};
+
+        default void add(ByteString key, long line) {}
+
+        /** After the last row, what is wrong with the keys. */
+        default Optional<String> problem() {
+            return Optional.empty();
+        }
+    }
+
     /**
      * The origin of a row.
      *
@@ -44,7 +61,7 @@ public record FileRows(InputStream in, RowFormat format, boolean isPartial) impl
     public void read(Checkpoint.State from, Pump<Line> pump) throws IOException {
         RowReader reader = null;
         try {
-            reader = format.read(in);
+            reader = new RowReader(in, options, notices);
             long row = 0;
             var checksum = new CRC32C();
             for (; row < from.totals().rows() && skip(reader, checksum); row++) {
@@ -58,15 +75,20 @@ public record FileRows(InputStream in, RowFormat format, boolean isPartial) impl
             while (move(reader, row++, checksum, pump)) {
                 pump.reached(0, cursorOf(checksum));
             }
-            var missing = reader.missingRows();
-            if (missing.isPresent() && !isPartial) {
-                pump.invalid(
-                        new Line(reader.line(), row),
-                        missing.get() + "; copy or export it again. If you have selected these rows, add --partial");
-            }
+            var end = new Line(reader.line(), row);
+            reader.missingRows()
+                    .filter(missing -> !isPartial)
+                    .map(missing ->
+                            missing + "; copy or export it again. If you have selected these rows, add --partial")
+                    .or(keys::problem)
+                    .ifPresent(problem -> pump.invalid(end, problem));
         } catch (IOException e) {
-            String problem = e instanceof CharacterCodingException ? "not UTF-8" : e.getMessage();
-            throw new IOException("after line " + (reader == null ? 0 : reader.line()) + ": " + problem, e);
+            String problem = e instanceof CharacterCodingException
+                    ? "not " + options.charset()
+                            + ". Save the file as UTF-8, or name its encoding with --charset, such as "
+                            + "windows-1252 for Excel's CSV in Western Europe and America, or UTF-16 for its Unicode Text"
+                    : e.getMessage();
+            throw new IOException((reader == null ? "" : "after line " + reader.line() + ": ") + problem, e);
         }
     }
 
@@ -74,9 +96,10 @@ public record FileRows(InputStream in, RowFormat format, boolean isPartial) impl
         return ByteString.copyFrom(Ints.toByteArray((int) checksum.getValue()));
     }
 
-    private static @Nullable Row next(RowReader reader, CRC32C checksum) throws IOException {
+    private @Nullable Row next(RowReader reader, CRC32C checksum) throws IOException {
         Row row = reader.next();
         if (row != null) {
+            keys.add(row.key(), reader.line());
             checksum.update(row.key().asReadOnlyByteBuffer());
             for (var element : row.elements()) {
                 element.items().forEach(item -> checksum.update(item.asReadOnlyByteBuffer()));
@@ -86,7 +109,7 @@ public record FileRows(InputStream in, RowFormat format, boolean isPartial) impl
     }
 
     /** Skips one row, valid or not. Returns false at the end of the file. */
-    private static boolean skip(RowReader reader, CRC32C checksum) throws IOException {
+    private boolean skip(RowReader reader, CRC32C checksum) throws IOException {
         try {
             return next(reader, checksum) != null;
         } catch (Row.InvalidRowException reportedEarlier) {
@@ -95,8 +118,7 @@ public record FileRows(InputStream in, RowFormat format, boolean isPartial) impl
     }
 
     /** Passes the next row to the pump, or reports it as invalid. Returns false at the end of the file. */
-    private static boolean move(RowReader reader, long rowsBefore, CRC32C checksum, Pump<Line> pump)
-            throws IOException {
+    private boolean move(RowReader reader, long rowsBefore, CRC32C checksum, Pump<Line> pump) throws IOException {
         try {
             Row row = next(reader, checksum);
             if (row == null) {

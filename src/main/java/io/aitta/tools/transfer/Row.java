@@ -1,20 +1,26 @@
 package io.aitta.tools.transfer;
 
+import static io.aitta.common.OutsideText.quoted;
+import static java.util.Objects.requireNonNull;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.common.base.Strings;
+import com.google.common.base.Utf8;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.redis.types.StringParts;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.math.BigDecimal;
 import java.util.Base64;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +45,11 @@ public record Row(
 
     /** CSV needs a type of its own for the parts of a string, because their text could also be a whole string. */
     private static final String PARTS_OF_STRING = "bitmap";
+
+    private static final String OTHER_MEANING = ". If the field has another meaning, pass --ignore ";
+
+    /** A number of milliseconds, but not 60.000, which is 60 in some countries and 60000 in others. */
+    private static final Pattern MILLIS = Pattern.compile("(?!\\+?\\d{1,3}\\.\\d{3}$).{1,40}");
 
     public Row(ByteString key, ValueType type, long offset, List<Element> elements, OptionalLong remainingMillis) {
         this(key, type, offset, elements, remainingMillis, OptionalLong.empty());
@@ -129,18 +140,12 @@ public record Row(
     /**
      * Creates a row from the fields in a file.
      *
-     * @param field returns the text of a column; null if the row does not have it
+     * @param field returns the text of a column; null if the row does not have it. It must have a key and a value
      * @throws InvalidRowException if a field is invalid
      */
     static Row of(UnaryOperator<@Nullable String> field) {
-        String key = field.apply(RowFormat.KEY);
-        String value = field.apply(RowFormat.VALUE);
-        if (key == null) {
-            throw new InvalidRowException("there is no key");
-        }
-        if (value == null) {
-            throw new InvalidRowException("there is no value");
-        }
+        String key = requireNonNull(field.apply(RowFormat.KEY));
+        String value = requireNonNull(field.apply(RowFormat.VALUE));
         ByteString keyBytes = decode("key", key, RowFormat.KEY_ENCODING, field);
         if (keyBytes.isEmpty()) {
             throw new InvalidRowException("the key is empty; a key has at least one byte");
@@ -151,7 +156,8 @@ public record Row(
         String typeName = Strings.nullToEmpty(field.apply(RowFormat.TYPE));
         boolean isInParts = typeName.equals(PARTS_OF_STRING);
         var type = ValueTypes.named(typeName.isEmpty() || isInParts ? "string" : typeName)
-                .orElseThrow(() -> new InvalidRowException("there is no type '" + typeName + "'"));
+                .orElseThrow(() -> new InvalidRowException(
+                        "there is no type " + quoted(typeName) + OTHER_MEANING + RowFormat.TYPE));
         Function<String, ByteString> decode = text -> decode("value", text, RowFormat.ENCODING, field);
         var row = type == ValueType.VALUE_TYPE_STRING && !isInParts
                 ? new Row(keyBytes, decode.apply(value), remaining)
@@ -161,14 +167,16 @@ public record Row(
 
     private static long offset(@Nullable String text) {
         if (text != null && !text.matches("\\d{0,18}")) {
-            throw new InvalidRowException("offset is a whole number from 0, not '" + text + "'");
+            throw new InvalidRowException("offset is a whole number from 0, not " + quoted(text));
         }
         return Strings.isNullOrEmpty(text) ? 0 : Long.parseLong(text);
     }
 
     private static List<Element> elements(String json, Function<String, ByteString> decode) {
         try {
-            var array = RowFormat.JSON.readTree(json);
+            var array = RowFormat.JSON
+                    .reader(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+                    .readTree(json);
             if (array.isArray()
                     && array.valueStream()
                             .allMatch(items ->
@@ -189,11 +197,12 @@ public record Row(
     private static ByteString decode(
             String name, String text, String encodingName, UnaryOperator<@Nullable String> field) {
         String encoding = field.apply(encodingName);
-        if (encoding == null || encoding.isEmpty() || encoding.equals(UTF_8)) {
-            return ByteString.copyFrom(text, StandardCharsets.UTF_8);
+        if (encoding == null || encoding.isEmpty() || encoding.equalsIgnoreCase(UTF_8)) {
+            return utf8(name, text);
         }
-        if (!encoding.equals(BASE64)) {
-            throw new InvalidRowException(encodingName + " is utf-8 or base64, not '" + encoding + "'");
+        if (!encoding.equalsIgnoreCase(BASE64)) {
+            throw new InvalidRowException(
+                    encodingName + " is utf-8 or base64, not " + quoted(encoding) + OTHER_MEANING + encodingName);
         }
         try {
             return ByteString.copyFrom(Base64.getDecoder().decode(text));
@@ -202,21 +211,34 @@ public record Row(
         }
     }
 
-    /** Empty if the column is missing or empty. */
+    /** @throws InvalidRowException if the text has half of a surrogate pair, which Java would encode as '?' */
+    static ByteString utf8(String name, String text) {
+        try {
+            Utf8.encodedLength(text);
+        } catch (IllegalArgumentException unpaired) {
+            throw new InvalidRowException("the " + name + " has a lone surrogate, which is no character: "
+                    + quoted(text) + ". Correct the text, or write its bytes in base64");
+        }
+        return ByteString.copyFromUtf8(text);
+    }
+
+    /** Empty if the column is missing or blank. */
     private static OptionalLong millis(String column, UnaryOperator<@Nullable String> field) {
-        String text = field.apply(column);
-        if (text == null || text.isEmpty()) {
+        String text = Strings.nullToEmpty(field.apply(column)).strip();
+        if (text.isEmpty()) {
             return OptionalLong.empty();
         }
         try {
-            long millis = Long.parseLong(text);
-            if (millis > 0) {
-                return OptionalLong.of(millis);
+            var millis = MILLIS.matcher(text).matches() ? new BigDecimal(text) : BigDecimal.ZERO;
+            // A spreadsheet saves a long number as 1.79876E+12, and has then lost its last digits.
+            if (millis.signum() > 0 && millis.scale() >= 0) {
+                return OptionalLong.of(millis.longValueExact());
             }
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException | ArithmeticException e) {
             // Reported below, together with non-positive numbers.
         }
-        throw new InvalidRowException(column + " is a whole number above 0, not '" + text + "'");
+        throw new InvalidRowException(
+                column + " is a whole number above 0, with all its digits and no separators, not " + quoted(text));
     }
 
     /** A row in a file is invalid. */

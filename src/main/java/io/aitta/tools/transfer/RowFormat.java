@@ -9,11 +9,8 @@ import com.fasterxml.jackson.dataformat.csv.CsvFactory;
 import com.fasterxml.jackson.dataformat.csv.CsvGenerator;
 import com.fasterxml.jackson.dataformat.csv.CsvSchema;
 import io.aitta.common.SizeLimits;
-import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
@@ -201,10 +198,6 @@ public enum RowFormat {
      */
     abstract void write(Row row, long number, ByteArrayOutputStream out) throws IOException;
 
-    RowReader read(InputStream in) throws IOException {
-        return this == JSONL ? new JsonLinesReader(in) : new CsvReader(in);
-    }
-
     /** Returns the format with this name: {@code jsonl} or {@code csv}. */
     public static Optional<RowFormat> named(String name) {
         return Stream.of(JSONL, CSV)
@@ -225,10 +218,5 @@ public enum RowFormat {
 
     public String word() {
         return name().toLowerCase(Locale.ROOT);
-    }
-
-    /** Reads text in UTF-8, and fails at invalid bytes. Without a decoder, Java would silently replace them. */
-    static BufferedReader utf8(InputStream in) {
-        return new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8.newDecoder()));
     }
 }

@@ -18,11 +18,14 @@ final class RowNumbers {
     /** The sum of the numbers read, less that of all numbers up to each last row. A repeated row must not hide a missing one. */
     private long balance;
 
-    /** @param field returns the text of a column; null if the row does not have it */
-    void add(UnaryOperator<@Nullable String> field) {
+    /**
+     * @param field returns the text of a column; null if the row does not have it
+     * @return whether the row has a number
+     */
+    boolean add(UnaryOperator<@Nullable String> field) {
         Long number = Longs.tryParse(Strings.nullToEmpty(field.apply(RowFormat.NUMBER)));
         if (number == null) {
-            return;
+            return false;
         }
         rows++;
         balance += number;
@@ -30,6 +33,7 @@ final class RowNumbers {
             exportedRows += number;
             balance -= number % 2 == 0 ? number / 2 * (number + 1) : (number + 1) / 2 * number;
         }
+        return true;
     }
 
     /** At the end of the file, says what it lacks. */

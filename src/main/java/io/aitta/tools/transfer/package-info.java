@@ -12,6 +12,9 @@
  *   export redis://   PartitionRows -&gt; RedisDatabase
  * </pre>
  *
+ * <p>To read a text file, a {@code RecordReader} splits it into named fields. {@code KeyValueMapping} makes rows of them, or
+ * {@code RecordMapping} if the user has named the key.
+ *
  * <p>{@link io.aitta.tools.transfer.RdbWriter} writes RDB files, and needs no pump.
  *
  * <p>The tools that follow a table, the continuous backup and the export to Redis, read its binlogs with a

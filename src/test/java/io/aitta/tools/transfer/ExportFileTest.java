@@ -71,7 +71,12 @@ class ExportFileTest {
         Pump.Sink<Object> sink = (origin, row) -> CompletableFuture.completedStage(true);
         var pump = new Pump<FileRows.Line>(sink, Checkpoint.none(), failure -> false, totals -> {});
         try {
-            return pump.run(new FileRows(new ByteArrayInputStream(file), format, false));
+            return pump.run(new FileRows(
+                    new ByteArrayInputStream(file),
+                    ReadOptions.of(format),
+                    false,
+                    FileRows.KeyCheck.NONE,
+                    (notice, line) -> {}));
         } catch (IOException rejected) {
             return false;
         }
@@ -108,7 +113,7 @@ class ExportFileTest {
                 .isEqualTo(
                         "key,key_encoding,value,encoding,remaining_millis,type,offset\n\"a\",\"utf-8\",\"\",\"utf-8\",\"\",\"string\",\"0\"\n");
         assertThat(imports(RowFormat.CSV, plain)).isTrue();
-        String foreign = "{\"key\":\"a\",\"value\":\"\",\"expires_at_millis\":\"soon\",\"export_row\":[]}";
+        String foreign = "{\"key\":\"a\",\"value\":\"\",\"export_row\":[]}";
         assertThat(imports(RowFormat.JSONL, foreign.getBytes(UTF_8))).isTrue();
     }
 

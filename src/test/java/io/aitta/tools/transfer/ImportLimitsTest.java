@@ -124,7 +124,8 @@ class ImportLimitsTest {
                 },
                 totals -> {});
         var in = new ByteArrayInputStream(file.toString().getBytes(StandardCharsets.UTF_8));
-        pump.run(new FileRows(in, RowFormat.JSONL, false));
+        pump.run(
+                new FileRows(in, ReadOptions.of(RowFormat.JSONL), false, FileRows.KeyCheck.NONE, (notice, line) -> {}));
         return pump.totals();
     }
 }

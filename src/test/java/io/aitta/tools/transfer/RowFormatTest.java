@@ -14,9 +14,8 @@ class RowFormatTest {
         String value = Base64.getEncoder().encodeToString(new byte[16 << 20]);
         String line = "{\"key\":\"k\",\"value\":\"" + value + "\",\"encoding\":\"base64\"}\n";
 
-        var row = RowFormat.JSONL
-                .read(new ByteArrayInputStream(line.getBytes(StandardCharsets.UTF_8)))
-                .next();
+        var in = new ByteArrayInputStream(line.getBytes(StandardCharsets.UTF_8));
+        var row = new RowReader(in, ReadOptions.of(RowFormat.JSONL), (notice, number) -> {}).next();
 
         assertThat(row.key().toStringUtf8()).isEqualTo("k");
     }

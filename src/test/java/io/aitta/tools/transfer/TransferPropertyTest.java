@@ -213,7 +213,9 @@ class TransferPropertyTest {
             throws IOException {
         var checkpoint = FileRows.checkpoint(FileRows.sidecarOf(file), "t", resume);
         var pump = new Pump<FileRows.Line>(sink, checkpoint, failure -> false, totals -> {});
-        assertThat(pump.run(new FileRows(in, format, false))).isTrue();
+        assertThat(pump.run(
+                        new FileRows(in, ReadOptions.of(format), false, FileRows.KeyCheck.NONE, (notice, line) -> {})))
+                .isTrue();
         return pump.totals();
     }
 

@@ -31,15 +31,17 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "import",
         description = {
-            "Imports RDB files or a file of 'export', or copies a live Redis.",
+            "Imports RDB, CSV or JSON files, or copies a live Redis.",
             "An empty table is loaded as a whole, which is many times faster than writes. Its keys are sorted in "
                     + "--temp-dir, and appear all at once. That needs the role admin for the table.",
             "RDB files are checked before any table changes. Database 0 goes into --table, and database N into the "
                     + "table N, which is created. Give all files of a Redis Cluster to one command.",
-            "A row needs a key and a value. Their encoding is utf-8 (the default) or base64. With "
+            "Without --key, a row needs a key and a value. Their encoding is utf-8 (the default) or base64. With "
                     + "remaining_millis the key expires after that time, without it never. If the row also has "
                     + "expires_at_millis, as in an export, the key expires then. Keys that are not in "
                     + "the file stay as they are. A file of 'export' that lacks rows is an error.",
+            "CSV needs a header, which shows the separator: a comma, a semicolon, a tab (also in FILE.tsv) or a bar. "
+                    + "JSON is an object in each line, an array of objects, or indented objects.",
             "FILE.import.progress records the progress, and --resume continues from there. It may write "
                     + "a few rows again, which does no harm. RDB files, and the rows for an empty table, are read again "
                     + "from their beginning.",
@@ -61,6 +63,7 @@ import picocli.CommandLine.Parameters;
             "  aitta -t shop import shard-1.rdb shard-2.rdb --temp-dir /mnt/scratch",
             "  aitta import backup.jsonl",
             "  aitta -t users import users.csv --on-error skip",
+            "  aitta import customers.csv --key 'customer:{id}' --as hash",
             "  aitta import backup.jsonl --resume",
             "  gunzip < backup.csv.gz | aitta import - --format csv --if-absent",
             "  aitta import redis://10.0.0.5:6379",
@@ -76,6 +79,9 @@ final class ImportCommand extends CliCommand {
 
     @Mixin
     TransferMixin transfer;
+
+    @Mixin
+    ReadOptionsMixin read;
 
     @Mixin
     ProgressMixin progress;
@@ -152,6 +158,9 @@ final class ImportCommand extends CliCommand {
         }
         if (!moreFiles.isEmpty() && !transfer.isRdb()) {
             throw CommandException.badInput("only RDB files can be imported together");
+        }
+        if (transfer.isRedis() || transfer.isRdb()) {
+            read.checkUnused();
         }
         if (!Files.isDirectory(temporary)) {
             throw CommandException.badInput("--temp-dir " + Text.quote(temporary.toString()) + " is no directory");

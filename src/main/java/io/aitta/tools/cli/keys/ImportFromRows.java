@@ -12,20 +12,24 @@ import io.aitta.tools.transfer.FileRows;
 import io.aitta.tools.transfer.ImportResult;
 import io.aitta.tools.transfer.Pump;
 import io.aitta.tools.transfer.Pump.Failure;
-import io.aitta.tools.transfer.RowFormat;
+import io.aitta.tools.transfer.ReadOptions;
 import io.aitta.tools.transfer.load.ImportSink;
+import io.aitta.tools.transfer.load.RepeatedKeys;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The part of {@code import} that reads the rows of a JSON Lines or CSV file. */
+/** The part of {@code import} that reads the rows of a JSON or CSV file. */
 record ImportFromRows(ImportCommand command) {
     int run(boolean resume) {
-        RowFormat format = command.transfer.format();
-        try (InputStream in = open()) {
-            return run(in, format, resume);
+        ReadOptions options = command.read.options(command.transfer.formatToRead());
+        try (InputStream in = open();
+                var repeated = new RepeatedKeys(command.temporary)) {
+            // The rows of a collection share their key, and --if-absent counts the records that it leaves out.
+            boolean mayRepeat = options.records() == null || command.ifAbsent;
+            return run(in, options, mayRepeat ? FileRows.KeyCheck.NONE : repeated, resume);
         } catch (IOException e) {
             throw CommandException.badInput(command.transfer.name() + ": " + ValueFiles.describe(e));
         }
@@ -44,7 +48,7 @@ record ImportFromRows(ImportCommand command) {
         return Files.newInputStream(path);
     }
 
-    private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
+    private int run(InputStream in, ReadOptions options, FileRows.KeyCheck keys, boolean resume) throws IOException {
         command.progress.start();
         var checkpoint = command.transfer.isPipe()
                 ? Checkpoint.none()
@@ -67,8 +71,9 @@ record ImportFromRows(ImportCommand command) {
             command.worst = ExitStatus.BAD_INPUT;
         }
         try {
-            boolean complete = command.runPump(
-                    pump, new FileRows(new BufferedInputStream(read, 1 << 16), format, command.partial), tables, sink);
+            var source =
+                    new FileRows(new BufferedInputStream(read, 1 << 16), options, command.partial, keys, this::warn);
+            boolean complete = command.runPump(pump, source, tables, sink);
             long rows = (complete ? pump.totals() : checkpoint.state().totals()).rows();
             command.progress.finish(rows, read.getCount());
             return command.report(
@@ -82,9 +87,14 @@ record ImportFromRows(ImportCommand command) {
         }
     }
 
+    private void warn(String text, long line) {
+        command.warn(command.transfer.name() + ":" + line + ": " + text);
+    }
+
     private boolean skipsLine(Failure<FileRows.Line> failure) {
-        String where = command.transfer.name() + ":" + failure.origin().number() + ": ";
-        command.warn(where + failure.cause().map(CommandException::describe).orElse(failure.problem()));
+        warn(
+                failure.cause().map(CommandException::describe).orElse(failure.problem()),
+                failure.origin().number());
         command.worst =
                 Math.max(command.worst, failure.cause().map(ExitStatus::of).orElse(ExitStatus.BAD_INPUT));
         return "skip".equals(command.onError);

@@ -125,6 +125,11 @@ final class TransferMixin {
         return "stopped after " + rows + " rows" + (isPipe() ? "" : "; --resume continues from here");
     }
 
+    /** An export writes only commas, but an import finds the separator. */
+    RowFormat formatToRead() {
+        return format == null && file.toLowerCase(Locale.ROOT).endsWith(".tsv") ? RowFormat.CSV : format();
+    }
+
     RowFormat format() {
         String name = format;
         if (name != null) {

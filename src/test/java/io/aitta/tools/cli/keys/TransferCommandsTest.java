@@ -377,7 +377,7 @@ class TransferCommandsTest extends SingleNodeFixture {
         wrong("--on-error is stop or skip, not 'wait'", "import", "x.csv", "--on-error", "wait");
         wrong("--resume needs a file", "export", "-", "--format", "csv", "--resume");
         Path csv = Files.writeString(dir.resolve("a.csv"), "name,value\na,1\n");
-        wrong("the first line can have the columns", "import", csv.toString());
+        wrong("there is no header with 'key', 'value'", "import", csv.toString());
         Files.writeString(csv, "key,value\na,1\nb,2,3\n");
         wrong(csv + ":3: there are 2 columns, but this row has 3", "import", csv.toString());
         Files.write(csv, new byte[] {'k', 'e', 'y', ',', 'v', 'a', 'l', 'u', 'e', '\n', 'a', ',', (byte) 0xff, '\n'});

@@ -1,12 +1,14 @@
 package io.aitta.tools.backup;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.crypto.tink.StreamingAead;
 import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
+import io.aitta.common.ByteOrderMark;
 import io.aitta.platform.config.DurableFile;
 import io.aitta.platform.config.OwnerOnly;
 import java.io.IOException;
@@ -112,7 +114,10 @@ public final class BackupKeys {
         if (content.length > MAX_FILE_BYTES) {
             throw invalid(file, "it is larger than 1 MiB");
         }
-        var lines = new String(content, ISO_8859_1).lines().map(String::strip).toList();
+        var lines = ByteOrderMark.strip(new String(content, UTF_8))
+                .lines()
+                .map(String::strip)
+                .toList();
         var keys = new ArrayList<Key>();
         for (int i = 0; i < lines.size(); i++) {
             var parts = LINE.matcher(lines.get(i));

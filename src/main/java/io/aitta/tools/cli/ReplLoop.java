@@ -1,5 +1,6 @@
 package io.aitta.tools.cli;
 
+import io.aitta.common.ByteOrderMark;
 import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.cli.command.CliSettings;
 import io.aitta.tools.cli.command.CommandException;
@@ -62,7 +63,7 @@ final class ReplLoop {
     private void fromPipe() throws IOException {
         var lines = new BufferedReader(new InputStreamReader(io.in(), StandardCharsets.UTF_8));
         String line = lines.readLine();
-        while (line != null && continuesAfter(line)) {
+        while (line != null && continuesAfter(ByteOrderMark.strip(line))) {
             line = lines.readLine();
         }
     }

@@ -178,4 +178,12 @@ class EncryptedStorageTest {
         Files.writeString(keys.file(), content + "secret\n");
         assertThatThrownBy(keys::current).hasMessageContaining("line 3").hasMessageNotContaining("secret");
     }
+
+    @Test
+    void aKeyFileMayBeSavedWithAByteOrderMark() throws IOException {
+        byte[] written = write(storage, "file", 100);
+        Files.writeString(keys.file(), "\ufeff" + Files.readString(keys.file()).replace("\n", "\r\n"));
+        assertThat(read("file")).isEqualTo(written);
+        assertThat(write(storage, "next", 100)).isEqualTo(read("next"));
+    }
 }

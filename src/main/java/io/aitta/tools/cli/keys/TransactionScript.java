@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.Condition;
 import io.aitta.client.Operation;
 import io.aitta.client.Transaction;
+import io.aitta.common.ByteOrderMark;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ShellWords;
 import io.aitta.tools.cli.command.Values;
@@ -42,7 +43,8 @@ final class TransactionScript {
     private final List<Step> elseSteps = new ArrayList<>();
     private boolean conditional;
 
-    static TransactionScript read(String text) {
+    static TransactionScript read(String saved) {
+        String text = ByteOrderMark.strip(saved);
         var script = new TransactionScript();
         if (text.stripLeading().startsWith("{")) {
             script.json(text);

@@ -186,6 +186,13 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
+    void aScriptMayBeginWithAByteOrderMark() {
+        shell.withInput("\ufeffthen set {m}a 1\r\n").run("txn", "-").prints("OK\nset {m}a\tOK\n");
+        assertThat(shell.withInput("\ufefftxn --then 'get {m}a'\r\n").prompt().out())
+                .isEqualTo("OK\nget {m}a\t1\n");
+    }
+
+    @Test
     void atAPromptATransactionIsReadOnlyFromItsOwnLine() {
         var result = shell.withInput("txn --then \"set {a}b 'x y'\" --then 'get {a}b'\ntxn -\n")
                 .prompt();

@@ -104,6 +104,14 @@ class LauncherTest {
     }
 
     @Test
+    void anEmptyVariableOfAwsIsUnset() throws Exception {
+        run(Map.of(), "get");
+        executable(dir.resolve("jdk/bin/java"), "echo \"${AWS_ENDPOINT_URL-unset} ${AWS_PROFILE-unset} $AWS_REGION\"");
+        var variables = Map.of("AWS_ENDPOINT_URL", "", "AWS_PROFILE", " ", "AWS_REGION", "north");
+        assertThat(run(variables, "backup", "list").text).isEqualTo("unset unset north\n");
+    }
+
+    @Test
     void worksThroughLinks() throws Exception {
         run(Map.of(), "get");
         Path link = Files.createSymbolicLink(dir.resolve("link"), Path.of("the home/aitta"));

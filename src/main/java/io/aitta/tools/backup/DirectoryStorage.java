@@ -15,7 +15,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
@@ -56,7 +58,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
     @Override
     public List<String> list(String directory) throws IOException {
         Path path = resolve(directory);
-        if (!Files.isDirectory(path)) {
+        if (!isDirectory(path)) {
             return List.of();
         }
         try (var children = Files.list(path)) {
@@ -65,8 +67,27 @@ record DirectoryStorage(Path root) implements BackupStorage {
     }
 
     @Override
-    public boolean exists(String name) {
-        return Files.exists(resolve(name));
+    public boolean exists(String name) throws IOException {
+        return attributes(resolve(name)).isPresent();
+    }
+
+    private static boolean isDirectory(Path path) throws IOException {
+        return attributes(path).filter(BasicFileAttributes::isDirectory).isPresent();
+    }
+
+    /** Empty if there is no such file. {@link Files#exists} would say so after any error, such as a timeout of NFS. */
+    private static Optional<BasicFileAttributes> attributes(Path path) throws IOException {
+        try {
+            return Optional.of(Files.readAttributes(path, BasicFileAttributes.class));
+        } catch (NoSuchFileException e) {
+            return Optional.empty();
+        } catch (FileSystemException e) {
+            // ENOTDIR has no exception of its own.
+            if (path.getParent() == null || isDirectory(path.getParent())) {
+                throw e;
+            }
+            return Optional.empty();
+        }
     }
 
     @Override
@@ -98,7 +119,7 @@ record DirectoryStorage(Path root) implements BackupStorage {
 
             @Override
             public boolean commit() throws IOException {
-                if (Files.exists(file)) {
+                if (attributes(file).isPresent()) {
                     return false;
                 }
                 out.force(true);

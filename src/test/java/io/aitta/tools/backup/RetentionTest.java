@@ -1,6 +1,7 @@
 package io.aitta.tools.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.SlotRange;
 import io.aitta.platform.config.Directories;
@@ -9,6 +10,7 @@ import io.aitta.tools.backup.Manifest.PartitionFile;
 import io.aitta.tools.backup.Manifest.Scope;
 import io.aitta.tools.backup.Manifest.TableBackup;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,6 +53,15 @@ class RetentionTest {
 
     private void increment(Scope scope, int base) throws IOException {
         BackupRepository.in(root).complete(new Increment(++lastNumber, 0, scope, base, 0, 0, 0, List.of(), List.of()));
+    }
+
+    /** A link to itself stands for any error of the file system, such as a timeout of NFS. */
+    @Test
+    void aClaimThatCannotBeReadDoesNotCountAsMissing() throws IOException {
+        var storage = new DirectoryStorage(Files.createSymbolicLink(root.resolve("loop"), Path.of("loop")));
+        var claims = new Claims(storage);
+        assertThatThrownBy(() -> claims.areAllClaimed(Scope.CLUSTER)).isInstanceOf(FileSystemException.class);
+        assertThatThrownBy(claims::bySchedule).isInstanceOf(FileSystemException.class);
     }
 
     private String beginRun(int number) throws IOException {

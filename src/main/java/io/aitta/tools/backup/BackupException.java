@@ -1,5 +1,7 @@
 package io.aitta.tools.backup;
 
+import java.io.IOException;
+
 /** A backup or restore operation cannot be carried out. The message is one sentence for the user. */
 public class BackupException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -27,6 +29,35 @@ public class BackupException extends RuntimeException {
 
         public Denied(String sentence) {
             super(sentence);
+        }
+    }
+
+    /** The storage has lost what was written to an upload. It may work to write the file again from its start. */
+    public static final class UploadLost extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        private static final int MAX_ATTEMPTS = 3;
+
+        @FunctionalInterface
+        interface Writing<T> {
+            T run() throws IOException;
+        }
+
+        public UploadLost(String sentence, Throwable cause) {
+            super(sentence, cause);
+        }
+
+        /** Runs code that writes files, and runs it again if an upload is lost. */
+        static <T> T retrying(Writing<T> writing) throws IOException {
+            for (int attempt = 1; ; attempt++) {
+                try {
+                    return writing.run();
+                } catch (UploadLost lost) {
+                    if (attempt == MAX_ATTEMPTS) {
+                        throw lost;
+                    }
+                }
+            }
         }
     }
 

@@ -3,6 +3,7 @@ package io.aitta.tools.backup;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.tools.backup.BackupException.Corrupt;
+import io.aitta.tools.backup.BackupException.UploadLost;
 import io.aitta.tools.backup.LogBatch.Gap;
 import io.aitta.tools.backup.LogBatch.Header;
 import java.io.BufferedInputStream;
@@ -278,10 +279,13 @@ public final class BackupLog {
         if (!isNext) {
             return false;
         }
-        try (var upload = storage.create(tailName(sequence))) {
-            batch.writeTo(upload);
-            return upload.commit();
-        }
+        return UploadLost.retrying(() -> {
+            try (var upload = storage.create(tailName(sequence))) {
+                batch.writeTo(upload);
+                // If the storage's response was lost, the repeated request finds this very batch.
+                return upload.commit() || idInTail(sequence) == batch.id();
+            }
+        });
     }
 
     private long idInTail(long sequence) throws IOException {
@@ -300,6 +304,13 @@ public final class BackupLog {
      * @param onCorrupt receives each error with the gap that it leaves, which lasts until the next intact group
      */
     void merge(Header newest, BiConsumer<Corrupt, Gap> onCorrupt) throws IOException {
+        UploadLost.retrying(() -> {
+            mergeOnce(newest, onCorrupt);
+            return true;
+        });
+    }
+
+    private void mergeOnce(Header newest, BiConsumer<Corrupt, Gap> onCorrupt) throws IOException {
         var listing = list();
         var isIntact = new HashMap<Merged, Boolean>();
         Long last = listing.tail().lower(newest.group());

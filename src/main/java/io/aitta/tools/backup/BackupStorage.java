@@ -10,14 +10,18 @@ import java.util.OptionalLong;
 
 /**
  * Where the files of backups are. A name is relative, with slashes. A file appears completely or not at all, and is never
- * changed. Thread-safe. A storage that fails throws {@link IOException} or {@link BackupException}.
+ * changed. Thread-safe. A storage that fails throws {@link IOException} or {@link BackupException}, and never
+ * reports a file as missing or shorter instead.
  */
 public interface BackupStorage extends Closeable {
     /** A file that is being written. Closing it without a commit discards it. Not thread-safe. */
     interface Upload extends Closeable {
         void write(byte[] bytes) throws IOException;
 
-        /** Makes the file durable and visible. Returns false, and changes nothing, if a file has this name already. */
+        /**
+         * Makes the file durable and visible. Returns false, and changes nothing, if a file has this name already. After a lost
+         * response, that may be the file of this upload.
+         */
         boolean commit() throws IOException;
     }
 
@@ -53,6 +57,14 @@ public interface BackupStorage extends Closeable {
     default OptionalLong freeBytes() throws IOException {
         return OptionalLong.empty();
     }
+
+    /** A sentence that says what the owner must change so that deleting files frees their space; empty if it does. */
+    default Optional<String> advice() {
+        return Optional.empty();
+    }
+
+    /** Makes requests fail instead of waiting for the end of an outage, including those in flight. For a command that is stopping. */
+    default void stopRetrying() {}
 
     /** Deletes a file, if it exists. */
     void delete(String name) throws IOException;

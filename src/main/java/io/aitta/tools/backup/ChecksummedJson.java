@@ -23,6 +23,7 @@ import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.User;
 import io.aitta.tools.backup.BackupException.Corrupt;
+import io.aitta.tools.backup.BackupException.UploadLost;
 import io.aitta.tools.backup.legacy.Format4;
 import java.io.CharConversionException;
 import java.io.IOException;
@@ -84,10 +85,12 @@ final class ChecksummedJson {
         whole.put("format", BackupFormat.NUMBER);
         whole.put("crc32c", checksum(tree));
         whole.set("content", tree);
-        try (var upload = storage.create(name)) {
-            upload.write(MAPPER.writerWithDefaultPrettyPrinter().writeValueAsBytes(whole));
-            return upload.commit();
-        }
+        return UploadLost.retrying(() -> {
+            try (var upload = storage.create(name)) {
+                upload.write(MAPPER.writerWithDefaultPrettyPrinter().writeValueAsBytes(whole));
+                return upload.commit();
+            }
+        });
     }
 
     /** @throws Corrupt if the file is missing or corrupt */

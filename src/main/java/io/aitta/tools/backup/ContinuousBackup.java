@@ -102,6 +102,7 @@ public final class ContinuousBackup implements AutoCloseable {
     /** Makes {@link #run} return. */
     public void stop() {
         tasks.stop();
+        repository.storage().stopRetrying();
         schedule.stop();
     }
 

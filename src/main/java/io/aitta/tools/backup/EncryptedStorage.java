@@ -290,6 +290,16 @@ final class EncryptedStorage implements BackupStorage {
     }
 
     @Override
+    public Optional<String> advice() {
+        return stored.advice();
+    }
+
+    @Override
+    public void stopRetrying() {
+        stored.stopRetrying();
+    }
+
+    @Override
     public void delete(String name) throws IOException {
         stored.delete(name);
     }

@@ -10,6 +10,7 @@ import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
+import io.aitta.tools.backup.BackupException.UploadLost;
 import io.aitta.tools.backup.BackupRepository.StartedRun;
 import io.aitta.tools.backup.ChunkReader.Summary;
 import io.aitta.tools.backup.Manifest.PartitionFile;
@@ -270,7 +271,7 @@ final class PartitionBackup {
         private Summary storedSegment(int number) throws IOException {
             if (!storage.exists(name(number))) {
                 var request = nextRequest();
-                Summary written = retrying(() -> write(request, number));
+                Summary written = UploadLost.retrying(() -> retrying(() -> write(request, number)));
                 if (ChunkReader.isUnchanged(storage, name(number), written.segment(), bytes -> {})) {
                     return written;
                 }
@@ -299,7 +300,7 @@ final class PartitionBackup {
 
         private <T> T retrying(Attempt<T> attempt) throws IOException {
             var backoff = new Backoff(timeout.firstPause().toMillis(), LONGEST_PAUSE_MILLIS);
-            lastRecordNanos = System.nanoTime();
+            lastRecordNanos = source.nanoTime();
             for (int tries = 1; ; tries++) {
                 try {
                     return attempt.run();
@@ -308,7 +309,7 @@ final class PartitionBackup {
                     if (failure instanceof Rejected && wasSwitched()) {
                         throw new BackupException.TableReplaced(table.getName());
                     }
-                    boolean late = System.nanoTime() - lastRecordNanos
+                    boolean late = source.nanoTime() - lastRecordNanos
                             >= timeout.retry().toNanos();
                     if (!Failures.isTemporary(failure) || late || tries >= MAX_TRIES) {
                         throw failure;
@@ -331,7 +332,7 @@ final class PartitionBackup {
 
         private BackupRecord receive(BackupSource.PartitionRead reading) {
             BackupRecord record = reading.next(timeout.silence());
-            lastRecordNanos = System.nanoTime();
+            lastRecordNanos = source.nanoTime();
             retries = 0;
             canStopped();
             return record;
@@ -349,6 +350,9 @@ final class PartitionBackup {
                             record,
                             totals.add(record.getEvents().getEventsList()),
                             writer.write(reading.encode(record)));
+                    // If the write has waited minutes for the storage, the node has dropped its snapshot, but was not
+                    // silent.
+                    lastRecordNanos = source.nanoTime();
                     if (record.hasEnd()) {
                         break;
                     }

@@ -111,6 +111,7 @@ public final class ScheduledBackup {
     /** Asks the backup to stop. {@link #run} then throws, and the backup can be resumed. */
     public void stop() {
         isStopped = true;
+        repository.storage().stopRetrying();
         creator.stop();
     }
 

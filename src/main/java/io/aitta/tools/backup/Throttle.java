@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** Passes on a few warnings a minute, because an outage would repeat them in each pass and for each partition. */
-final class Throttle implements Consumer<String> {
+public final class Throttle implements Consumer<String> {
     private static final int PER_MINUTE = 5;
 
     private final Consumer<String> warnings;
@@ -18,7 +18,7 @@ final class Throttle implements Consumer<String> {
     @GuardedBy("this")
     private long minuteStartNanos = System.nanoTime();
 
-    Throttle(Consumer<String> warnings) {
+    public Throttle(Consumer<String> warnings) {
         this.warnings = warnings;
     }
 

@@ -4,6 +4,7 @@ import io.aitta.common.Plaintext;
 import io.aitta.common.TrustFile;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.LocalPaths;
+import io.aitta.tools.backup.BackupException;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -13,6 +14,9 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.net.ssl.TrustManager;
 import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
@@ -24,6 +28,7 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.client.config.ClientOverrideConfiguration;
 import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
@@ -34,10 +39,15 @@ import software.amazon.awssdk.services.sts.StsClient;
 import software.amazon.awssdk.services.sts.auth.StsAssumeRoleWithWebIdentityCredentialsProvider;
 import software.amazon.awssdk.services.sts.model.AssumeRoleWithWebIdentityRequest;
 
-/** Configures the S3 client from the environment variables of the AWS CLI. */
-record S3Clients(Map<String, String> environment) {
+/**
+ * Configures the S3 client from the environment variables of the AWS CLI. The client repeats no request: see {@link Retries}.
+ *
+ * @param warnings is told while the services that provide the first credentials and the region keep failing
+ */
+record S3Clients(
+        Map<String, String> environment, Consumer<String> warnings, Retries.Clock clock, Duration readTimeout) {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
-    private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
+    static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * The time limit of one attempt of a request. It ends an upload that the server has stopped reading, since a socket
@@ -45,24 +55,31 @@ record S3Clients(Map<String, String> environment) {
      */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(5);
 
-    private static final int ATTEMPTS = 6;
+    /** The SDK's chain fails in the same way whether this machine has no role, or the service for its role is down. */
+    private static final String NO_CREDENTIALS =
+            "there are no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+                    + " Neither ~/.aws/credentials nor the role of this container or instance gave any";
 
-    /** @throws ConfigException if a variable is invalid or missing */
+    /**
+     * @throws ConfigException if a variable is invalid or missing
+     * @throws BackupException if a service has not provided the credentials or the region. It may work later, so this must not
+     *     be a {@link ConfigException}, after which systemd does not restart a continuous backup
+     */
     S3Client create() {
         var endpoint = variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL").map(S3Clients::endpoint);
         var http = http();
         var credentials = credentials(endpoint.isPresent());
         // A secret key only signs requests, but a session token is sent with them.
-        endpoint.filter(url -> credentials.resolveCredentials() instanceof AwsSessionCredentials)
-                .ifPresent(url -> protect("the session token", url, http));
-        var retries = AwsRetryStrategy.standardRetryStrategy().toBuilder()
-                .maxAttempts(ATTEMPTS)
-                .build();
+        if (endpoint.isPresent()
+                && obtain(credentials::resolveCredentials, failure -> NO_CREDENTIALS)
+                        instanceof AwsSessionCredentials) {
+            protect("the session token", endpoint.get(), http);
+        }
         var client = S3Client.builder()
                 .credentialsProvider(credentials)
                 .region(region(endpoint.isPresent()))
                 .httpClientBuilder(http)
-                .overrideConfiguration(all -> all.retryStrategy(retries).apiCallAttemptTimeout(ATTEMPT_TIMEOUT))
+                .overrideConfiguration(S3Clients::configure)
                 // Many servers reject the trailing checksums and the chunked encoding that the SDK sends by default.
                 .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
                 .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
@@ -72,10 +89,27 @@ record S3Clients(Map<String, String> environment) {
         return client.build();
     }
 
+    private static void configure(ClientOverrideConfiguration.Builder client) {
+        client.retryStrategy(AwsRetryStrategy.doNotRetry())
+                .apiCallAttemptTimeout(ATTEMPT_TIMEOUT)
+                .addExecutionInterceptor(new CompleteResponses());
+    }
+
+    /** @param describe returns the sentence for a failure */
+    private <T> T obtain(Supplier<T> request, Function<SdkException, String> describe) {
+        try {
+            return new Retries(clock, warnings).run(request, describe);
+        } catch (SdkException e) {
+            throw Retries.isTemporary(e)
+                    ? new BackupException(describe.apply(e), e)
+                    : new ConfigException(describe.apply(e));
+        }
+    }
+
     private UrlConnectionHttpClient.Builder http() {
         var http = UrlConnectionHttpClient.builder()
                 .connectionTimeout(CONNECT_TIMEOUT)
-                .socketTimeout(READ_TIMEOUT);
+                .socketTimeout(readTimeout);
         variable("AWS_CA_BUNDLE")
                 .map(S3Clients::trusting)
                 .ifPresent(trust -> http.tlsTrustManagersProvider(() -> trust));
@@ -119,14 +153,16 @@ record S3Clients(Map<String, String> environment) {
     }
 
     private Region region(boolean hasEndpoint) {
-        try {
-            return variable("AWS_REGION", "AWS_DEFAULT_REGION")
-                    .map(Region::of)
-                    .orElseGet(() -> hasEndpoint ? Region.US_EAST_1 : new DefaultAwsRegionProviderChain().getRegion());
-        } catch (SdkClientException e) {
-            throw new ConfigException(
-                    "set AWS_REGION to the region of the bucket, or AWS_ENDPOINT_URL to your S3 server");
-        }
+        return variable("AWS_REGION", "AWS_DEFAULT_REGION")
+                .map(Region::of)
+                .orElseGet(
+                        () -> hasEndpoint
+                                ? Region.US_EAST_1
+                                : obtain(
+                                        new DefaultAwsRegionProviderChain()::getRegion,
+                                        failure ->
+                                                "set AWS_REGION to the region of the bucket, or AWS_ENDPOINT_URL to your S3 server."
+                                                        + " Neither ~/.aws/config nor the metadata service of this instance gave a region"));
     }
 
     private AwsCredentialsProvider credentials(boolean hasEndpoint) {
@@ -148,13 +184,11 @@ record S3Clients(Map<String, String> environment) {
         }
         var others = DefaultCredentialsProvider.builder().build();
         try {
-            others.resolveCredentials();
+            obtain(others::resolveCredentials, failure -> NO_CREDENTIALS);
             return others;
-        } catch (SdkClientException e) {
+        } catch (RuntimeException e) {
             others.close();
-            throw new ConfigException(
-                    "there are no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
-                            + " Neither ~/.aws/credentials nor the role of this container or instance gave any");
+            throw e;
         }
     }
 
@@ -165,10 +199,16 @@ record S3Clients(Map<String, String> environment) {
     private AwsCredentialsProvider webIdentity(Path tokenFile, Region region) {
         String role = variable("AWS_ROLE_ARN")
                 .orElseThrow(() -> new ConfigException("set both AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN"));
+        try {
+            readToken(tokenFile);
+        } catch (SdkClientException e) {
+            throw new ConfigException(e.getMessage() + "; check AWS_WEB_IDENTITY_TOKEN_FILE");
+        }
         var http = http();
         var builder = StsClient.builder()
                 .credentialsProvider(AnonymousCredentialsProvider.create())
                 .region(region)
+                .overrideConfiguration(S3Clients::configure)
                 .httpClientBuilder(http);
         variable("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
                 .map(S3Clients::endpoint)
@@ -186,17 +226,19 @@ record S3Clients(Map<String, String> environment) {
                         .build())
                 .build();
         try {
-            provider.resolveCredentials();
+            obtain(
+                    provider::resolveCredentials,
+                    failure -> "cannot assume the role '" + role + "': " + failure.getMessage()
+                            + "; check AWS_WEB_IDENTITY_TOKEN_FILE, the role's trust policy, and that STS can be reached");
             return provider;
-        } catch (SdkException e) {
+        } catch (RuntimeException e) {
             provider.close();
             sts.close();
-            throw new ConfigException("cannot assume the role '" + role + "': " + e.getMessage()
-                    + "; check AWS_WEB_IDENTITY_TOKEN_FILE, the role's trust policy, and that STS can be reached");
+            throw e;
         }
     }
 
-    /** Fails with an exception of the SDK, so that a continuous backup retries a failed renewal like any request. */
+    /** Fails with an exception of the SDK, so that a failed renewal is retried like any request. */
     private static String readToken(Path file) {
         try {
             return Files.readString(file).strip();

@@ -1,7 +1,9 @@
 package io.aitta.tools.s3;
 
+import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import io.aitta.common.Exceptions;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupStorage;
@@ -10,6 +12,7 @@ import java.io.Closeable;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -26,18 +30,24 @@ import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.NoSuchBucketException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.utils.Md5Utils;
 
 /**
  * Backups below a prefix of an S3 bucket. Objects move in parts that are held in memory, so nothing is staged on disk,
- * and the SDK can retry each request. Several parts are in flight, because one connection to S3 carries less than
+ * and {@link Retries} can repeat each request. Several parts are in flight, because one connection to S3 carries less than
  * 100 MB/s. There are no locks: {@code If-None-Match} decides who gets a name.
+ *
+ * <p>Callers take a short or missing file for corrupt, and then cancel a restore or delete a backup. So only a complete response of S3
+ * itself can end a file or a listing, or say that a file is missing.
  */
 public final class S3Storage implements BackupStorage {
     private static final Pattern URL = Pattern.compile("s3://([A-Za-z0-9][A-Za-z0-9._-]{2,62})((?:/[\\w.=+@-]+)*)/?");
@@ -55,6 +65,10 @@ public final class S3Storage implements BackupStorage {
     /** A continuous backup that may only not delete still protects the data, so that must not end it. */
     private static final Set<String> ESSENTIAL_ACTIONS = Set.of("list", "read", "write");
 
+    /** The errors after which the parts of a multipart upload must be sent again. */
+    private static final Set<String> LOST_PARTS = Set.of("NoSuchUpload", "InvalidPart");
+
+    private static final int PARTIAL_CONTENT = 206;
     private static final int NOT_FOUND = 404;
     private static final int CONFLICT = 409;
     private static final int PRECONDITION_FAILED = 412;
@@ -62,6 +76,7 @@ public final class S3Storage implements BackupStorage {
     private static final int NOT_IMPLEMENTED = 501;
 
     private final S3Client s3;
+    private final Retries retries;
     private final String bucket;
     private final ExecutorService transfers = Executors.newCachedThreadPool(new ThreadFactoryBuilder()
             .setNameFormat("aitta-s3-%d")
@@ -71,14 +86,28 @@ public final class S3Storage implements BackupStorage {
     /** The prefix of all object keys. It is empty, or ends with a slash. */
     private final String prefix;
 
-    private S3Storage(S3Client s3, String bucket, String prefix) {
+    private S3Storage(S3Client s3, Retries retries, String bucket, String prefix) {
         this.s3 = s3;
+        this.retries = retries;
         this.bucket = bucket;
         this.prefix = prefix;
     }
 
-    /** @throws ConfigException if the URL or the environment is invalid */
-    public static BackupStorage open(String url, Map<String, String> environment) {
+    /**
+     * @param warnings is told when a request keeps failing; called from any thread
+     * @throws ConfigException if the URL or the environment is invalid
+     * @throws BackupException if the credentials or the region cannot be obtained now
+     */
+    public static BackupStorage open(String url, Map<String, String> environment, Consumer<String> warnings) {
+        return open(url, environment, warnings, Retries.Clock.SYSTEM, S3Clients.READ_TIMEOUT);
+    }
+
+    static BackupStorage open(
+            String url,
+            Map<String, String> environment,
+            Consumer<String> warnings,
+            Retries.Clock clock,
+            Duration readTimeout) {
         var parts = URL.matcher(url);
         if (!parts.matches() || (url + "/").matches(".*/\\.\\.?/.*")) {
             // The URL is not repeated, because it may have a password.
@@ -86,7 +115,8 @@ public final class S3Storage implements BackupStorage {
                     "an S3 location is s3://BUCKET or s3://BUCKET/PREFIX. The names between the slashes"
                             + " have letters, digits and . _ - = + @. The server is named by AWS_ENDPOINT_URL");
         }
-        return new S3Storage(new S3Clients(environment).create(), parts.group(1), (parts.group(2) + "/").substring(1));
+        var client = new S3Clients(environment, warnings, clock, readTimeout).create();
+        return new S3Storage(client, new Retries(clock, warnings), parts.group(1), (parts.group(2) + "/").substring(1));
     }
 
     @Override
@@ -97,27 +127,43 @@ public final class S3Storage implements BackupStorage {
     @Override
     public List<String> list(String directory) {
         String below = directory.isEmpty() ? prefix : prefix + directory + "/";
-        return call("list", directory, () -> {
-            var keys = new ArrayList<String>();
-            for (var page : s3.listObjectsV2Paginator(
-                    list -> list.bucket(bucket).prefix(below).delimiter("/"))) {
-                page.contents().forEach(object -> keys.add(object.key()));
-                page.commonPrefixes().forEach(common -> keys.add(common.prefix()));
-            }
-            return keys.stream()
-                    .map(key -> key.substring(below.length()).replaceFirst("/$", ""))
-                    .toList();
-        });
+        return keys(directory, below, "/").stream()
+                .map(key -> key.substring(below.length()).replaceFirst("/$", ""))
+                .toList();
+    }
+
+    /** @param delimiter ends the common prefixes that stand for the keys below them; null to list all keys */
+    private List<String> keys(String directory, String below, @Nullable String delimiter) {
+        var keys = new ArrayList<String>();
+        var request =
+                ListObjectsV2Request.builder().bucket(bucket).prefix(below).delimiter(delimiter);
+        String token;
+        do {
+            var page = call("list", directory, () -> page(request.build()));
+            page.contents().forEach(object -> keys.add(object.key()));
+            page.commonPrefixes().forEach(common -> keys.add(common.prefix()));
+            token = page.nextContinuationToken();
+            request.continuationToken(token);
+        } while (!Strings.isNullOrEmpty(token));
+        return keys;
+    }
+
+    private ListObjectsV2Response page(ListObjectsV2Request request) {
+        var page = s3.listObjectsV2(request);
+        if (page.isTruncated() == null) {
+            throw SdkClientException.create("the response is not a listing of S3");
+        }
+        return page;
     }
 
     @Override
     public boolean exists(String name) {
-        return call(
-                        "read",
-                        name,
-                        () -> ifFound(
-                                () -> s3.headObject(head -> head.bucket(bucket).key(prefix + name))))
-                .isPresent();
+        return call("read", name, () -> isFound(name));
+    }
+
+    /** The response to a HEAD has no error code, so its 404 could also be that of a proxy. */
+    private boolean isFound(String name) {
+        return ifFound(() -> range(name, 0, 1)).isPresent();
     }
 
     @Override
@@ -139,9 +185,14 @@ public final class S3Storage implements BackupStorage {
     private ByteBuffer range(String name, long from, long length) {
         String range = "bytes=" + from + "-" + (from + length - 1);
         try {
-            return s3.getObjectAsBytes(
-                            get -> get.bucket(bucket).key(prefix + name).range(range))
-                    .asByteBuffer();
+            var bytes = s3.getObjectAsBytes(
+                    get -> get.bucket(bucket).key(prefix + name).range(range));
+            // A server may ignore the range. But a proxy's page about an outage may have the status 200 too.
+            if (bytes.response().sdkHttpResponse().statusCode() != PARTIAL_CONTENT
+                    && bytes.response().eTag() == null) {
+                throw SdkClientException.create("the response is not an object of S3");
+            }
+            return bytes.asByteBuffer();
         } catch (S3Exception e) {
             if (e.statusCode() != RANGE_NOT_SATISFIABLE) {
                 throw e;
@@ -171,16 +222,7 @@ public final class S3Storage implements BackupStorage {
         // Abort the uploads first: once the directory's objects are gone, no listing shows the directory, so its
         // uploads would never be found again.
         abortUploads(name);
-        call(
-                        "list",
-                        name,
-                        () -> s3
-                                .listObjectsV2Paginator(
-                                        list -> list.bucket(bucket).prefix(below))
-                                .contents()
-                                .stream()
-                                .toList())
-                .forEach(object -> delete(object.key().substring(prefix.length())));
+        keys(name, below, null).forEach(key -> delete(key.substring(prefix.length())));
     }
 
     @Override
@@ -210,6 +252,22 @@ public final class S3Storage implements BackupStorage {
     @Override
     public Optional<Closeable> lock(String name) {
         return Optional.empty();
+    }
+
+    @Override
+    public Optional<String> advice() {
+        try {
+            return call("read the versioning of", "", new VersionedBucket(s3, bucket, prefix)::advice);
+        } catch (BackupException unknown) {
+            // The backups do not depend on these requests, so a server that cannot serve them must not fail a
+            // verification.
+            return Optional.of(Exceptions.messageOf(unknown));
+        }
+    }
+
+    @Override
+    public void stopRetrying() {
+        retries.stop();
     }
 
     @Override
@@ -279,6 +337,8 @@ public final class S3Storage implements BackupStorage {
         /** The id of the open multipart upload; null if none is open. */
         private @Nullable String uploadId;
 
+        private volatile boolean isClosed;
+
         PartUpload(String name) {
             this.name = name;
         }
@@ -315,6 +375,10 @@ public final class S3Storage implements BackupStorage {
         }
 
         private CompletedPart upload(String upload, int number, byte[] bytes) {
+            if (isClosed) {
+                // This ends the retries, for which close() waits.
+                throw new CancellationException();
+            }
             var sent = s3.uploadPart(
                     part -> part.bucket(bucket)
                             .key(prefix + name)
@@ -350,7 +414,8 @@ public final class S3Storage implements BackupStorage {
         }
 
         /**
-         * Creates the object unless it exists, and returns whether it was created.
+         * Creates the object unless it exists, and returns whether it was created. If a response is lost, the repeated request finds
+         * the object of the first one, and the result is false.
          *
          * @param request sends the request, with the given value of If-None-Match, or without that header if the value
          *     is null
@@ -362,14 +427,19 @@ public final class S3Storage implements BackupStorage {
                     return true;
                 } catch (S3Exception e) {
                     // A conflict only says that another request for this name was in progress, which may have failed.
-                    if (e.statusCode() == PRECONDITION_FAILED || e.statusCode() == CONFLICT && exists(name)) {
+                    // An upload is also gone after an earlier attempt has completed it.
+                    boolean mayExist = e.statusCode() == CONFLICT || e.statusCode() == NOT_FOUND;
+                    if (e.statusCode() == PRECONDITION_FAILED || mayExist && isFound(name)) {
                         return false;
+                    } else if (e.statusCode() == CONFLICT && uploadId != null) {
+                        // Amazon's S3 does not complete such an upload any more.
+                        throw new BackupException.UploadLost(sentence("write", name, e), e);
                     } else if (e.statusCode() != NOT_IMPLEMENTED) {
                         throw e;
                     }
                 }
                 // This server has no conditional writes. The check leaves a race of one round trip.
-                boolean isAbsent = !exists(name);
+                boolean isAbsent = !isFound(name);
                 if (isAbsent) {
                     request.accept(null);
                 }
@@ -379,6 +449,7 @@ public final class S3Storage implements BackupStorage {
 
         @Override
         public void close() {
+            isClosed = true;
             if (uploadId != null) {
                 // Wait for the parts in flight, whether they succeed or not, because S3 may keep a part that arrives
                 // after the abort.
@@ -409,7 +480,7 @@ public final class S3Storage implements BackupStorage {
         try {
             return Optional.of(request.get());
         } catch (S3Exception e) {
-            if (e.statusCode() != NOT_FOUND || e instanceof NoSuchBucketException) {
+            if (e.statusCode() != NOT_FOUND || e instanceof NoSuchBucketException || Retries.isOfAnotherServer(e)) {
                 throw e;
             }
             return Optional.empty();
@@ -419,20 +490,26 @@ public final class S3Storage implements BackupStorage {
     /** @param action the verb for the error message "cannot ACTION 'NAME'", such as "read" */
     private <T> T call(String action, String name, Supplier<T> request) {
         try {
-            return request.get();
+            return retries.run(request, failure -> sentence(action, name, failure));
         } catch (SdkException e) {
-            String sentence = "cannot " + action + " '" + locate(name) + "': " + explain(e);
+            String sentence = sentence(action, name, e);
+            if (e instanceof S3Exception rejected && LOST_PARTS.contains(Retries.codeOf(rejected))) {
+                throw new BackupException.UploadLost(sentence, e);
+            }
             throw ESSENTIAL_ACTIONS.contains(action) && isDenial(e)
                     ? new BackupException.Denied(sentence)
                     : new BackupException(sentence, e);
         }
     }
 
-    /** The SDK corrects a wrong local clock by the server's response, so that rejection is temporary. */
+    private String sentence(String action, String name, SdkException failure) {
+        return "cannot " + action + " '" + locate(name) + "': " + explain(failure);
+    }
+
     private static boolean isDenial(SdkException failure) {
         return failure instanceof S3Exception rejected
                 && (rejected.statusCode() == 401 || rejected.statusCode() == 403)
-                && !rejected.isClockSkewException();
+                && !Retries.isTemporary(rejected);
     }
 
     private String explain(SdkException failure) {
@@ -453,7 +530,7 @@ public final class S3Storage implements BackupStorage {
                         default -> "";
                     };
         }
-        String cause = Throwables.getRootCause(failure).toString();
+        String cause = Throwables.getRootCause(failure).toString().replace('\n', ' ');
         return Throwables.getCausalChain(failure).stream().anyMatch(SSLHandshakeException.class::isInstance)
                 ? "TLS failed (" + cause + "); if the server has a private CA, set AWS_CA_BUNDLE to its PEM file"
                 : "the request failed (" + cause + "); check that the server runs, and AWS_ENDPOINT_URL";

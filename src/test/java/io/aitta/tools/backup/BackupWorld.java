@@ -114,12 +114,16 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     }
 
     Backup backUp(ScheduledBackup.Options options) throws IOException {
+        return backUp(repository, options);
+    }
+
+    Backup backUp(BackupRepository to, ScheduledBackup.Options options) throws IOException {
         var progress = new BackupProgress(now -> {}, events::note);
         var timeout = new PartitionBackup.Timeout(Duration.ofSeconds(10), Duration.ofMinutes(2), Duration.ZERO);
         boolean isNested = isScheduled;
         isScheduled = true;
         try {
-            return new ScheduledBackup(repository, this, options, progress, timeout, 60, tuning).run();
+            return new ScheduledBackup(to, this, options, progress, timeout, 60, tuning).run();
         } finally {
             isScheduled = isNested;
         }

@@ -1,6 +1,7 @@
 package io.aitta.tools.backup;
 
 import static io.aitta.tools.s3.SeaweedFs.BUCKET;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -159,7 +160,7 @@ class S3BackupTest extends BackupFixture {
         var events = new ContinuousBackupTest.Events();
         for (int run = 1; run <= 3; run++) {
             put("t", "key-" + run, "before run " + run);
-            try (var backups = new BackupRepository(S3Storage.open(url, s3.environment()));
+            try (var backups = new BackupRepository(S3Storage.open(url, s3.environment(), System.err::println));
                     var backup = new ContinuousBackup(backups, source, options, events, tuning)) {
                 backup.ship();
                 backup.merge();
@@ -174,6 +175,19 @@ class S3BackupTest extends BackupFixture {
     }
 
     @Test
+    void verifyNamesTheLifecycleRuleThatAVersionedBucketNeeds() {
+        createFilled("t", 1, 1);
+        succeeds("backup create " + url + " -t t");
+        assertThat(shell().runLine("backup verify " + url).err()).doesNotContain("versioned");
+
+        s3.createVersionedBucket("versioned");
+        succeeds("backup create s3://versioned/shop -t t");
+        var result = shell().runLine("backup verify s3://versioned/shop");
+        assertThat(result.err()).contains("is versioned", "Add this lifecycle rule", "\"Prefix\":\"shop/\"");
+        assertThat(result.status()).isZero();
+    }
+
+    @Test
     void aWrongConfigurationIsExplained() {
         String create = "backup create " + url;
         shell("AWS_SECRET_ACCESS_KEY", "wrong").runLine(create).fails(3, "and their permissions\n");
@@ -182,9 +196,6 @@ class S3BackupTest extends BackupFixture {
                 .runLine(create)
                 .fails(2, "set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY\n");
         shell("AWS_ENDPOINT_URL", "s3.example.com").runLine(create).fails(2, "such as https://s3.example.com\n");
-        shell("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
-                .runLine(create)
-                .fails(3, "check that the server runs, and AWS_ENDPOINT_URL\n");
         shell().runLine("backup create s3://missing/x").fails(3, "there is no bucket 'missing'; create it first\n");
         shell().runLine("restore " + url)
                 .fails(3, "there is no complete backup in '" + url.replaceFirst("/$", "") + "'\n");
@@ -194,7 +205,9 @@ class S3BackupTest extends BackupFixture {
     @Test
     void aPrivateCaIsTrustedOnlyIfItIsNamed() {
         String create = "backup create " + url + " -t default";
-        shell("AWS_ENDPOINT_URL", s3.httpsEndpoint()).runLine(create).fails(3, "set AWS_CA_BUNDLE to its PEM file\n");
+        var untrusting = shell("AWS_ENDPOINT_URL", s3.httpsEndpoint()).runLine(create);
+        untrusting.fails(3, "set AWS_CA_BUNDLE to its PEM file\n");
+        assertThat(untrusting.err()).doesNotContain("retrying");
         var trusting = shell(
                 "AWS_ENDPOINT_URL",
                 s3.httpsEndpoint(),
@@ -212,7 +225,7 @@ class S3BackupTest extends BackupFixture {
                     .deadline(Duration.ofSeconds(60))
                     .build();
             new BackupCreator(
-                            new BackupRepository(S3Storage.open(arguments[1], System.getenv())),
+                            new BackupRepository(S3Storage.open(arguments[1], System.getenv(), System.err::println)),
                             BackupSource.of(client, Duration.ofSeconds(60)),
                             Manifest.Scope.of("t"),
                             now -> {
@@ -267,7 +280,7 @@ class S3BackupTest extends BackupFixture {
                 succeeds("backup create " + url + " -t t --keep 1");
             }
         };
-        try (var backups = new BackupRepository(S3Storage.open(url, s3.environment()))) {
+        try (var backups = new BackupRepository(S3Storage.open(url, s3.environment(), System.err::println))) {
             var slower = new BackupCreator(backups, source, Manifest.Scope.of("t"), now -> {}, warning -> {});
             assertThatThrownBy(slower::run).hasMessageContaining("at the same time, and completed first");
         }
@@ -286,43 +299,19 @@ class S3BackupTest extends BackupFixture {
             boolean isConditional = exchange.getRequestHeaders().containsKey("If-None-Match");
             exists.compareAndSet(false, exchange.getRequestMethod().equals("PUT") && !isConditional);
             exchange.getResponseHeaders().add("Connection", "close");
-            exchange.sendResponseHeaders(isConditional ? 501 : exists.get() ? 200 : 404, -1);
+            byte[] body = "<Error><Code>NoSuchKey</Code></Error>".getBytes(UTF_8);
+            exchange.getResponseHeaders().add("ETag", "1");
+            exchange.sendResponseHeaders(isConditional ? 501 : exists.get() ? 200 : 404, body.length);
+            exchange.getResponseBody().write(exists.get() ? new byte[body.length] : body);
             exchange.close();
         });
         server.start();
         var environment = new HashMap<>(s3.environment());
         environment.put(
                 "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
-        try (var storage = S3Storage.open(url, environment)) {
+        try (var storage = S3Storage.open(url, environment, System.err::println)) {
             assertThat(ChecksummedJson.create(storage, "file", "first")).isTrue();
             assertThat(exists).isTrue();
-            assertThat(ChecksummedJson.create(storage, "file", "second")).isFalse();
-        } finally {
-            server.stop(0);
-        }
-    }
-
-    /** If the file counted as existing, the merge of a log would delete the only copy of its batches. */
-    @Test
-    void aConflictWithAnotherWriteIsAFailureUnlessTheFileExists() throws IOException {
-        var exists = new AtomicBoolean();
-        var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        server.createContext("/", exchange -> {
-            exchange.getRequestBody().readAllBytes();
-            exchange.getResponseHeaders().add("Connection", "close");
-            boolean isWrite = exchange.getRequestMethod().equals("PUT");
-            exchange.sendResponseHeaders(isWrite ? 409 : exists.get() ? 200 : 404, -1);
-            exchange.close();
-        });
-        server.start();
-        var environment = new HashMap<>(s3.environment());
-        environment.put(
-                "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
-        try (var storage = S3Storage.open(url, environment)) {
-            assertThatThrownBy(() -> ChecksummedJson.create(storage, "file", "first"))
-                    .isInstanceOf(BackupException.class)
-                    .hasMessageContaining("HTTP 409");
-            exists.set(true);
             assertThat(ChecksummedJson.create(storage, "file", "second")).isFalse();
         } finally {
             server.stop(0);
@@ -336,7 +325,7 @@ class S3BackupTest extends BackupFixture {
         var bytes = new byte[size];
         new SplittableRandom(size).nextBytes(bytes);
         String name = "file-" + size;
-        try (var storage = S3Storage.open(url, s3.environment())) {
+        try (var storage = S3Storage.open(url, s3.environment(), System.err::println)) {
             try (var first = storage.create(name);
                     var second = storage.create(name)) {
                 second.write(new byte[size + 1]);

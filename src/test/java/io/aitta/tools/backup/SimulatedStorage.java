@@ -25,6 +25,9 @@ final class SimulatedStorage implements BackupStorage {
     /** Is called with a description before each request, and also after each one that changes a file. It may throw. */
     volatile Consumer<String> step = request -> {};
 
+    /** Is called with the name of an upload before each write to it. */
+    volatile Consumer<String> beforeWrite = name -> {};
+
     @Override
     public String locate(String name) {
         return "bucket/" + name;
@@ -63,6 +66,7 @@ final class SimulatedStorage implements BackupStorage {
         return new Upload() {
             @Override
             public void write(byte[] bytes) {
+                beforeWrite.accept(name);
                 content.writeBytes(bytes);
             }
 

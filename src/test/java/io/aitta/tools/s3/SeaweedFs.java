@@ -74,7 +74,7 @@ public final class SeaweedFs implements AutoCloseable {
                 "-s3.cert.file=" + ca.certificate("s3"),
                 "-s3.key.file=" + ca.key("s3")));
         ports.forEach((option, port) -> command.add("-" + option + "=" + port));
-        client = new S3Clients(environment()).create();
+        client = new S3Clients(environment(), warning -> {}, Retries.Clock.SYSTEM, S3Clients.READ_TIMEOUT).create();
         server = new ProcessBuilder(command)
                 .directory(dir.toFile())
                 .redirectErrorStream(true)
@@ -143,6 +143,11 @@ public final class SeaweedFs implements AutoCloseable {
 
     public Path authority() {
         return ca.authority();
+    }
+
+    public void createVersionedBucket(String newBucket) {
+        client.createBucket(create -> create.bucket(newBucket));
+        client.putBucketVersioning(put -> put.bucket(newBucket).versioningConfiguration(all -> all.status("Enabled")));
     }
 
     public List<String> keys(String prefix) {

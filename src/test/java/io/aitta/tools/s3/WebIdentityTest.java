@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.aitta.Await;
 import io.aitta.platform.config.ConfigException;
+import io.aitta.tools.backup.BackupException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -15,9 +16,11 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One server plays STS and S3. Its credentials are due for renewal at once. */
@@ -33,15 +36,16 @@ class WebIdentityTest {
     private Path tokenFile;
     private Map<String, String> environment;
     private volatile String sessionAtS3;
+    private final AtomicInteger failuresOfSts = new AtomicInteger();
 
     @BeforeEach
     void start(@TempDir Path directory) throws IOException {
         tokenFile = directory.resolve("token");
         server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        server.createContext("/", WebIdentityTest::assumeRole);
+        server.createContext("/", this::assumeRole);
         server.createContext("/bucket", exchange -> {
             sessionAtS3 = exchange.getRequestHeaders().getFirst("X-Amz-Security-Token");
-            respond(exchange, 200, "<ListBucketResult/>");
+            respond(exchange, 200, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>");
         });
         server.start();
         environment = Map.of(
@@ -58,10 +62,41 @@ class WebIdentityTest {
         server.stop(0);
     }
 
+    private static S3Clients clients(Map<String, String> variables) {
+        return new S3Clients(variables, warning -> {}, new VirtualClock(), S3Clients.READ_TIMEOUT);
+    }
+
+    @Test
+    void anOutageOfStsIsOutlastedOrReportedAsTemporary() throws IOException {
+        Files.writeString(tokenFile, "first");
+        failuresOfSts.set(20);
+        clients(environment).create().close();
+
+        failuresOfSts.set(Integer.MAX_VALUE);
+        assertThatThrownBy(clients(environment)::create)
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("cannot assume the role");
+    }
+
+    @Test
+    @Timeout(60)
+    void anOutageOfStsDuringARenewalIsOutlasted() throws IOException {
+        Files.writeString(tokenFile, "expired");
+        try (var storage =
+                S3Storage.open("s3://bucket", environment, warning -> {}, new VirtualClock(), S3Clients.READ_TIMEOUT)) {
+            Files.writeString(tokenFile, "second");
+            failuresOfSts.set(20);
+            while (!"session-of-second".equals(sessionAtS3)) {
+                storage.list("");
+            }
+            assertThat(failuresOfSts).hasValueLessThan(0);
+        }
+    }
+
     @Test
     void credentialsAreRenewedWithTheRotatedToken() throws IOException {
         Files.writeString(tokenFile, "first\n");
-        try (var s3 = new S3Clients(environment).create()) {
+        try (var s3 = clients(environment).create()) {
             s3.listObjectsV2(list -> list.bucket("bucket"));
             assertThat(sessionAtS3).isEqualTo("session-of-first");
 
@@ -75,12 +110,12 @@ class WebIdentityTest {
 
     @Test
     void aMissingOrRejectedTokenIsExplained() throws IOException {
-        assertThatThrownBy(new S3Clients(environment)::create)
+        assertThatThrownBy(clients(environment)::create)
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("cannot read the token");
 
         Files.writeString(tokenFile, "foreign");
-        assertThatThrownBy(new S3Clients(environment)::create)
+        assertThatThrownBy(clients(environment)::create)
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll("role/backups", "Not authorized", "trust policy")
                 .hasMessageNotContaining("foreign");
@@ -93,23 +128,33 @@ class WebIdentityTest {
         String elsewhere = "http://2130706433:" + server.getAddress().getPort();
         var variables = new HashMap<>(environment);
         variables.put("AWS_ENDPOINT_URL_S3", elsewhere);
-        assertThatThrownBy(new S3Clients(variables)::create).hasMessageContainingAll("session token", "without TLS");
+        assertThatThrownBy(clients(variables)::create).hasMessageContainingAll("session token", "without TLS");
         variables.put("AWS_ENDPOINT_URL_STS", elsewhere);
-        assertThatThrownBy(new S3Clients(variables)::create)
-                .hasMessageContainingAll("web identity token", "without TLS");
+        assertThatThrownBy(clients(variables)::create).hasMessageContainingAll("web identity token", "without TLS");
 
         variables.remove("AWS_ENDPOINT_URL_STS");
         variables.put("AITTA_ALLOW_PLAINTEXT_CREDENTIALS", "true");
-        new S3Clients(variables).create().close();
+        clients(variables).create().close();
     }
 
-    private static void assumeRole(HttpExchange exchange) throws IOException {
+    private void assumeRole(HttpExchange exchange) throws IOException {
         String token = new String(exchange.getRequestBody().readAllBytes(), UTF_8)
                 .replaceFirst(".*WebIdentityToken=([^&]*).*", "$1");
-        if (token.equals("foreign")) {
+        int failures = failuresOfSts.getAndDecrement();
+        if (failures > 0) {
+            boolean isOfProvider = failures % 2 == 0;
+            String code = isOfProvider ? "IDPCommunicationError" : "ServiceUnavailable";
+            respond(
+                    exchange,
+                    isOfProvider ? 400 : 503,
+                    "<ErrorResponse><Error><Code>" + code + "</Code></Error></ErrorResponse>");
+        } else if (token.equals("foreign")) {
             respond(exchange, 403, "<ErrorResponse><Error><Message>Not authorized</Message></Error></ErrorResponse>");
         } else {
-            respond(exchange, 200, CREDENTIALS.formatted(token, Instant.now().plusSeconds(61)));
+            respond(
+                    exchange,
+                    200,
+                    CREDENTIALS.formatted(token, Instant.now().plusSeconds(token.equals("expired") ? 1 : 61)));
         }
     }
 

@@ -140,6 +140,7 @@ public final class Restore {
     /** Asks the restore to stop. {@link #run} then throws, and the loads remain. May be called from any thread. */
     public void stop() {
         stopped = true;
+        repository.storage().stopRetrying();
     }
 
     /** The warnings so far, as in {@link Result}. After a failure, they tell in which state the tables are. */

@@ -321,7 +321,8 @@ final class BackupCommand extends CommandGroup {
                 "Reads all backups in a location and reports what is corrupt or missing.",
                 "It also reads the log of changes, and checks that each batch continues the one before. The exit "
                         + "code is 3 if there is a problem. With a key file, it authenticates the files, and names the "
-                        + "old keys that the location no longer needs. This needs no cluster.",
+                        + "old keys that the location no longer needs. If a versioned bucket lacks the lifecycle rule that "
+                        + "frees deleted files, it prints that rule. This needs no cluster.",
                 "--deep adds a restore drill. It replays the newest full backup, and then the previous one with the log. "
                         + "Both must give the digest that the newest one has recorded for each partition. The exit code is "
                         + "1 if something cannot be compared.",
@@ -359,6 +360,7 @@ final class BackupCommand extends CommandGroup {
             if (report.interrupted()) {
                 warn("there is also an unfinished backup, which cannot be restored");
             }
+            backups.storage().advice().ifPresent(this::warn);
             drill.ifPresent(found -> found.problems().forEach(this::warn));
             drill.ifPresent(found -> found.skipped().forEach(this::warn));
             int problems = report.problems().size()

@@ -6,6 +6,7 @@ import io.aitta.platform.config.LocalPaths;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupKeys;
 import io.aitta.tools.backup.BackupRepository;
+import io.aitta.tools.backup.Throttle;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.s3.S3Storage;
@@ -48,10 +49,11 @@ final class BackupLocationMixin {
                         .map(LocalPaths::of))
                 .map(file -> keysIn(file, "--backup-key-file (or " + VARIABLE + "): "));
         if (location.startsWith("s3:")) {
-            var security = ((CliCommand) command.userObject()).settings().security();
+            var caller = (CliCommand) command.userObject();
+            var security = caller.settings().security();
             var variables = new HashMap<>(environment);
             variables.put(Plaintext.VARIABLE, Boolean.toString(security.allowsPlaintext()));
-            return BackupRepository.open(S3Storage.open(location, variables), keys);
+            return BackupRepository.open(S3Storage.open(location, variables, new Throttle(caller::warn)), keys);
         }
         if (LocalPaths.isUrl(location)) {
             throw new ConfigException("the location is a URL of an unsupported kind: give a local directory, or"

@@ -300,23 +300,17 @@ class S3FaultsTest {
     }
 
     @Test
-    void aBatchWhoseResponseIsLostAtTheStartOfAnOutageCountsAsProgress() throws IOException {
+    void aBatchCountsAsStoredAlthoughItsResponseIsLost() throws IOException {
         try (var trial = new Trial(1, false)) {
             trial.write();
             trial.world.backUp(true, false);
             trial.write();
-            var isDue = new AtomicBoolean(true);
-            trial.s3.faults = request -> {
-                if (request.method().equals("PUT") && request.key().startsWith("log/tail") && isDue.getAndSet(false)) {
-                    trial.world.pass(Duration.ofMinutes(4).toMillis());
-                    return Fault.CUT_AFTER_HEADERS;
-                }
-                return Fault.NONE;
-            };
+            var faults = everyOtherAttempt(Fault.CUT_AFTER_HEADERS);
+            trial.s3.faults = request -> request.method().equals("PUT") ? faults.apply(request) : Fault.NONE;
 
-            trial.backUp(trial.remote, false, false);
+            var made = (Increment) trial.backUp(trial.remote, false, false);
 
-            assertThat(isDue).isFalse();
+            assertThat(made.batch()).isEqualTo(2);
             trial.checkRestorable();
         }
     }

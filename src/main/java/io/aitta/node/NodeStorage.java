@@ -84,7 +84,9 @@ final class NodeStorage implements AutoCloseable {
         this.corruption = corruption;
         String ownJournalDir = settings.section("aitta.journal").string("dir");
         dataDir = directory.path();
-        journalDir = ownJournalDir.isEmpty() ? dataDir.resolve("journal") : LocalPaths.of(ownJournalDir);
+        // A journal in PostgreSQL has only its commit counter here, which must share the fate of the store.
+        journalDir =
+                ownJournalDir.isEmpty() || isInPostgres() ? dataDir.resolve("journal") : LocalPaths.of(ownJournalDir);
         storeDir = dataDir.resolve("store");
         scratchDir = dataDir.resolve("scratch");
     }
@@ -170,13 +172,13 @@ final class NodeStorage implements AutoCloseable {
 
     /** The directories that the node writes to. */
     List<Path> directories() {
-        // A journal in PostgreSQL has no directory here.
+        // A node with scratch storage may have lost the journal's directory.
         return Files.isDirectory(journalDir) ? List.of(dataDir, journalDir) : List.of(dataDir);
     }
 
     /** A directory on the disk that the journal fsyncs. */
     Path journalDisk() {
-        return journalDir.startsWith(dataDir) || isInPostgres() ? dataDir : journalDir;
+        return journalDir.startsWith(dataDir) ? dataDir : journalDir;
     }
 
     private void openOwnOrScratch() {
@@ -290,18 +292,18 @@ final class NodeStorage implements AutoCloseable {
         }
     }
 
-    /** Each step is safe to repeat after a crash, and no new files are created until the last step is done. */
+    /** Each step is safe to repeat after a crash, and no replica writes anything until the last step is done. */
     private void setAside(Rebuild rebuild) {
         String name = SET_ASIDE_PREFIX + rebuild.decidedAt().getEpochSecond();
         deleteSetAside(other -> !other.equals(name));
         try {
             moveInto(storeDir.resolve(name), Files::isRegularFile);
+            moveInto(journalDir.resolve(name), Journal::isOwnFile);
             if (isInPostgres()) {
+                // Without its commit counter, the journal opens even if the database has lost commits.
                 try (var old = Journal.open(journalConfig(journalDir), metrics, new Corruption())) {
                     ReplicaHost.dropAllBinlogs(self, old.binlogs());
                 }
-            } else {
-                moveInto(journalDir.resolve(name), Journal::isOwnFile);
             }
             Files.deleteIfExists(dataDir.resolve(LOST));
             Rebuild.markApplied(dataDir);

@@ -86,7 +86,7 @@ final class H2Database implements SqlDatabase {
             engine = new H2Engine(connection);
             try {
                 SqlTables.prepare(connection, "h2.sql");
-                sync(connection);
+                sync(connection, true);
                 return connection;
             } catch (SQLException | RuntimeException e) {
                 abandon(connection);
@@ -183,7 +183,7 @@ final class H2Database implements SqlDatabase {
     }
 
     @Override
-    public void sync(Connection connection) throws SQLException {
+    public void sync(Connection connection, boolean hasWritten) throws SQLException {
         SqlTables.update(connection, "CHECKPOINT SYNC");
     }
 

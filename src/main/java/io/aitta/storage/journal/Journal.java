@@ -98,9 +98,7 @@ public final class Journal implements AutoCloseable {
             UnaryOperator<SqlDatabase> faults) {
         var opened = Closer.create();
         try {
-            if (settings.backend() != Backend.POSTGRES) {
-                lock(settings.directory(), opened);
-            }
+            lock(settings.directory(), opened);
             // A new journal creates its segments before its H2 file. So an H2 file without segments means that all
             // binlogs are in H2.
             var segments = usesSegments(settings) ? new SegmentJournal(disk, settings, metrics, corruption) : null;
@@ -111,7 +109,9 @@ public final class Journal implements AutoCloseable {
             opened.register(sql);
             var readers = new JournalReaders(corruption);
             opened.register(readers::close);
-            List<Path> sqlFiles = database instanceof H2Database ? H2Database.filesIn(settings.directory()) : List.of();
+            List<Path> sqlFiles = database instanceof H2Database
+                    ? H2Database.filesIn(settings.directory())
+                    : List.of(CommitCounter.fileIn(settings.directory()));
             var journal = new Journal(opened, segments, sql, readers, sqlFiles);
             OPEN.put(journal.instance, journal);
             return journal;
@@ -149,7 +149,7 @@ public final class Journal implements AutoCloseable {
 
     /** Whether a file or directory in {@code aitta.journal.dir} is part of a journal. */
     public static boolean isOwnFile(Path file) {
-        return SegmentDirectory.isOwnFile(file) || H2Database.isOwnFile(file);
+        return SegmentDirectory.isOwnFile(file) || H2Database.isOwnFile(file) || CommitCounter.isOwnFile(file);
     }
 
     static Journal of(ActorSystem system) {

@@ -42,7 +42,7 @@ record JournalSettings(
         section.require(BACKENDS.containsKey(name), "backend", "segments, h2 or postgres");
         Backend backend = requireNonNull(BACKENDS.get(name));
         String directory = section.string("dir");
-        section.require(backend == Backend.POSTGRES || !directory.isBlank(), "dir", "the directory of the journal");
+        section.require(!directory.isBlank(), "dir", "the directory of the journal");
         String url = postgres.string("url");
         postgres.require(
                 backend != Backend.POSTGRES || url.startsWith("jdbc:postgresql:"),

@@ -17,8 +17,12 @@ interface SqlDatabase {
      */
     Connection open() throws SQLException;
 
-    /** Makes all earlier commits durable before it returns. */
-    default void sync(Connection connection) throws SQLException {}
+    /**
+     * Makes all earlier commits durable before it returns.
+     *
+     * @param hasWritten whether a statement other than a query has run since the last call, outside of {@link #tidy}
+     */
+    void sync(Connection connection, boolean hasWritten) throws SQLException;
 
     /**
      * Does a small step of maintenance that limits the database's size.

@@ -61,6 +61,8 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     private final Thread thread = new Thread(this::run, "aitta-journal-sql");
     private volatile boolean closing;
     private volatile boolean isUntidy;
+    /** Why the last write has failed; empty if it has succeeded. */
+    private volatile Optional<String> lastWriteFailure = Optional.empty();
     /** The Slick database; null until a plugin needs it, because Slick takes long to load. */
     @GuardedBy("this")
     private JdbcBackend.@Nullable JdbcDatabaseDef slick;
@@ -126,6 +128,10 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         writes.add(counted);
         return write.transform(
                 result -> {
+                    lastWriteFailure = result.isSuccess()
+                            ? Optional.empty()
+                            : Optional.of(
+                                    JournalException.rootMessage(result.failed().get()));
                     writes.remove(counted);
                     isUntidy = true;
                     counted.ended().complete(null);
@@ -136,8 +142,9 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
 
     @Override
     public Status status() {
-        return new Status(
-                writes.size(), writes.stream().mapToLong(Write::bytes).sum(), source.busyNanos(), source.failure());
+        // A database can be open again and still fail each write, for example while another session locks a row.
+        var failure = source.failure().or(() -> writes.isEmpty() ? Optional.empty() : lastWriteFailure);
+        return new Status(writes.size(), writes.stream().mapToLong(Write::bytes).sum(), source.busyNanos(), failure);
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------

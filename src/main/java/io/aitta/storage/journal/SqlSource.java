@@ -9,6 +9,7 @@ import io.aitta.storage.rocksdb.Corruption;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
@@ -179,6 +180,7 @@ final class SqlSource implements AutoCloseable {
     private final class Loan {
         private final long begunNanos = System.nanoTime();
         private boolean isReturned;
+        private boolean hasWritten;
         private int writtenRows;
 
         <T> T watched(Class<T> type, Object target) {
@@ -205,6 +207,9 @@ final class SqlSource implements AutoCloseable {
                 throw JournalException.writeFailed(lastFailure());
             }
             Object result = watch(() -> method.invoke(target, arguments));
+            // Slick runs its queries with execute(), which then returns true.
+            boolean isQuery = result instanceof ResultSet || Boolean.TRUE.equals(result);
+            hasWritten |= method.getName().startsWith("execute") && !isQuery;
             if (method.getName().equals("executeUpdate")) {
                 writtenRows += (Integer) result;
             } else if (method.getName().equals("executeBatch")) {
@@ -226,7 +231,7 @@ final class SqlSource implements AutoCloseable {
                         open.rollback();
                         open.setAutoCommit(true);
                     }
-                    database.sync(open);
+                    database.sync(open, hasWritten);
                     return null;
                 });
                 if (writtenRows > 0) {

@@ -34,7 +34,7 @@ final class SqlTables {
 
     private record Size(long sequenceNumber, long bytes) {}
 
-    private interface RowReader<T> {
+    interface RowReader<T> {
         T read(ResultSet row) throws SQLException;
     }
 
@@ -186,7 +186,7 @@ final class SqlTables {
         }
     }
 
-    private static <T> List<T> query(Connection connection, String sql, RowReader<T> reader, Object... values)
+    static <T> List<T> query(Connection connection, String sql, RowReader<T> reader, Object... values)
             throws SQLException {
         try (var statement = connection.prepareStatement(sql);
                 var rows = bind(statement, values).executeQuery()) {

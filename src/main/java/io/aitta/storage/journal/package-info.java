@@ -16,6 +16,7 @@
  * <ul>
  *   <li>Whether a binlog's end is torn or corrupt; when its space is freed: {@code SegmentScanner}; {@code SegmentCleaner}.
  *   <li>What follows a failed write or a broken invariant: {@code SegmentWriter}.
+ *   <li>Whether PostgreSQL has lost commits; what becomes of a lost connection's session: {@code PostgresDatabase}.
  *   <li>In which rows an entry is: {@code History}. Which entries are kept: {@code BinlogRetention}, in {@code partition.replica}.
  * </ul>
  */

@@ -28,3 +28,9 @@ CREATE TABLE IF NOT EXISTS snapshot (
     meta_payload BYTEA,
     PRIMARY KEY (persistence_id, sequence_number)
 );
+
+-- Aitta's own: the number of commits of each node, which the node also keeps on its disk.
+CREATE TABLE IF NOT EXISTS aitta_commits (
+    writer BIGINT PRIMARY KEY,
+    commits BIGINT NOT NULL
+);

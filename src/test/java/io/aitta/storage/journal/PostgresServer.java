@@ -50,10 +50,11 @@ public final class PostgresServer implements AutoCloseable {
         var installed = installed();
         Prerequisites.require(installed.isPresent(), "PostgreSQL (Debian: postgresql)");
         Path binaries = installed.orElseThrow();
-        Path data = Files.createTempDirectory("aitta-postgres");
+        Path home = Files.createTempDirectory("aitta-postgres");
         if (isRoot()) {
-            run(List.of("chown", "postgres", data.toString()));
+            run(List.of("chown", "postgres", home.toString()));
         }
+        Path data = home.resolve("data");
         int port = FreePorts.next();
         PostgresServer server = new PostgresServer(binaries, data, port);
         server.runAsUser(
@@ -64,7 +65,7 @@ public final class PostgresServer implements AutoCloseable {
     }
 
     void start() throws Exception {
-        String options = "-p " + port + " -k " + data + " -h 127.0.0.1";
+        String options = "-p " + port + " -k " + data.getParent() + " -h 127.0.0.1";
         runAsUser(
                 "pg_ctl", "-D", data.toString(), "-w", "-l", data.resolve("log").toString(), "-o", options, "start");
     }
@@ -74,7 +75,39 @@ public final class PostgresServer implements AutoCloseable {
         runAsUser("pg_ctl", "-D", data.toString(), "-m", "immediate", "-w", "stop");
     }
 
+    /** Makes a standby that has all commits so far, and gets no later one. */
+    public void copyToStandby() throws IOException {
+        runAsUser(
+                "pg_basebackup",
+                "--dbname=host=127.0.0.1 user=aitta port=" + port,
+                "--pgdata=" + standby(),
+                "--checkpoint=fast",
+                "--no-manifest",
+                "--no-sync");
+    }
+
+    /** Crashes the server, and starts its standby on the same port. A second call returns to the former server. */
+    public void failOver() throws Exception {
+        crash();
+        Path former = Files.move(data, data.resolveSibling("former"));
+        Files.move(standby(), data);
+        Files.move(former, standby());
+        start();
+    }
+
+    private Path standby() {
+        return data.resolveSibling("standby");
+    }
+
+    int port() {
+        return port;
+    }
+
     public String url() {
+        return urlAt(port);
+    }
+
+    static String urlAt(int port) {
         return "jdbc:postgresql://127.0.0.1:" + port + "/postgres";
     }
 
@@ -124,7 +157,7 @@ public final class PostgresServer implements AutoCloseable {
     public void close() throws IOException {
         Runtime.getRuntime().removeShutdownHook(stopAtExit);
         crash();
-        try (Stream<Path> files = Files.walk(data)) {
+        try (Stream<Path> files = Files.walk(data.getParent())) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);
             }

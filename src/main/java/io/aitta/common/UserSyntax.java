@@ -20,7 +20,7 @@ public final class UserSyntax {
 
     private static final int MAX_IDENTITY_CHARACTERS = 512;
     private static final Pattern IDENTITY = Pattern.compile(
-            COMMON_NAME_PREFIX + "[^\\p{C}=]++|" + SPIFFE_PREFIX + "[a-z0-9._-]++(?:/[A-Za-z0-9._-]++)*+");
+            COMMON_NAME_PREFIX + "[^\\p{C}=]++|" + SPIFFE_PREFIX + "[a-z0-9._-]++(?:/[A-Za-z0-9._-]++)++");
 
     private static final Pattern TOKEN = Pattern.compile(TOKEN_PREFIX + "[A-Za-z0-9_-]{43,}");
     private static final Pattern HASH = Pattern.compile(HASH_PREFIX + "[0-9a-f]{64}");

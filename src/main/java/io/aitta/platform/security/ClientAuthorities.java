@@ -1,17 +1,27 @@
 package io.aitta.platform.security;
 
 import io.aitta.platform.config.ConfigException;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.security.cert.CertificateException;
+import java.security.cert.X509CertSelector;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import javax.net.ssl.X509TrustManager;
 
 /**
  * The authorities whose certificates identify users ({@code tls.client-authorities}). They must be separate from the
  * authorities of the nodes, because anyone with a node's certificate can join the cluster. Immutable.
+ *
+ * <p>An authority with a SPIFFE id belongs to the trust domain of that id, and vouches only for SPIFFE ids in that
+ * domain. The other authorities vouch for common names, and for the trust domains that have no authority of their own.
  */
 final class ClientAuthorities implements X509TrustManager {
+    private static final String NAME_CONSTRAINTS = "2.5.29.30";
+
     private final Path file;
     private final List<X509Certificate> authorities;
     private final X509TrustManager trust;
@@ -68,7 +78,49 @@ final class ClientAuthorities implements X509TrustManager {
         for (X509Certificate certificate : chain) {
             certificate.checkValidity();
         }
-        trust.checkClientTrusted(chain, authType);
+        var entitled = entitledToIssue(chain[0]);
+        if (entitled.isEmpty()) {
+            throw new CertificateException("no authority in " + file
+                    + " may issue the names of this certificate, because of its trust domain or its name constraints");
+        }
+        (entitled.equals(authorities) ? trust : Tls.trustManager(entitled)).checkClientTrusted(chain, authType);
+    }
+
+    /** The authorities that may vouch for the names in a client's certificate, whichever of them has signed it. */
+    private List<X509Certificate> entitledToIssue(X509Certificate client) throws CertificateException {
+        var domains = CertificateIdentity.trustDomains(client);
+        var ofDomain = new ArrayList<X509Certificate>();
+        var general = new ArrayList<X509Certificate>();
+        for (var authority : authorities) {
+            var own = CertificateIdentity.trustDomains(authority);
+            if (own.isEmpty()) {
+                general.add(authority);
+            } else if (!Collections.disjoint(own, domains)) {
+                ofDomain.add(authority);
+            }
+        }
+        return (ofDomain.isEmpty() ? general : ofDomain)
+                .stream().filter(authority -> permitsNames(authority, client)).toList();
+    }
+
+    /** Java's path validation applies the name constraints of intermediate certificates, but not those of a trusted one. */
+    private static boolean permitsNames(X509Certificate authority, X509Certificate client) {
+        byte[] extension = authority.getExtensionValue(NAME_CONSTRAINTS);
+        if (extension == null) {
+            return true;
+        }
+        // The value is inside a DER octet string: a tag, and a length that is one byte, or 0x80 + n followed by n
+        // bytes.
+        int headerBytes = 2 + (extension[1] < 0 ? extension[1] & 0x7f : 0);
+        var selector = new X509CertSelector();
+        try {
+            selector.setNameConstraints(Arrays.copyOfRange(extension, headerBytes, extension.length));
+            return selector.match(client);
+        } catch (IOException | RuntimeException unsupported) {
+            // RFC 5280, 4.2.1.10: a name whose constraint cannot be evaluated is rejected, such as a URI without a host
+            // name.
+            return false;
+        }
     }
 
     @Override

@@ -130,7 +130,7 @@ public final class TokenAuthorizer implements Authorizer {
                         .identity()
                         .map(identity -> "no user has the certificate identity '" + OutsideText.line(identity, 600)
                                 + "'; see 'aitta user list', and --certificate of 'aitta user create'")
-                        .orElse("the client certificate must have one SPIFFE id, or else one common name"));
+                        .orElse(CertificateIdentity.RULES));
     }
 
     private static AccessDenied unknown() {

@@ -10,12 +10,21 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.cert.CertificateException;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.GeneralSubtree;
+import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.asn1.x509.NameConstraints;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -64,6 +73,83 @@ class ClientCertificateTest {
             assertThat(userOf(subject)).as(subject).contains("must have one SPIFFE id, or else one common name");
         }
         assertThat(userOf("CN=alice", CART, CART + "2")).contains("must have one SPIFFE id");
+    }
+
+    @Test
+    void aSpiffeIdCountsOnlyAsTheOneUriOfALeafCertificate() throws IOException {
+        open();
+        assertThat(userOf("CN=alice", CART, "https://example.org")).contains("no other URI");
+        assertThat(userOf("CN=alice", "spiffe://example.org")).contains("has a path");
+        for (var signing : List.of(
+                Extension.create(Extension.basicConstraints, true, new BasicConstraints(true)),
+                usage(KeyUsage.keyCertSign),
+                usage(KeyUsage.cRLSign))) {
+            assertThat(userOf(clients.adding(signing), "CN=alice", CART)).contains("cannot sign");
+        }
+        assertThat(userOf(clients.adding(usage(0)), "CN=alice", CART)).isEqualTo("cart");
+    }
+
+    @Test
+    void aTrustDomainAndItsAuthoritiesAreBoundToEachOther() throws IOException {
+        var own = authorityOf("own", "spiffe://example.org");
+        var renewed = authorityOf("renewed", "spiffe://example.org");
+        var partner = authorityOf("partner", "spiffe://example.org.partner");
+        install("client-ca", clients.authority(), partner.authority());
+        open();
+        var before = connect(clients.client("cart", "CN=cart", CART).ofClient("cart", nodes), "TLSv1.3");
+        assertRejected(partner, "CN=cart", CART);
+        assertRejected(partner, "CN=alice");
+
+        install("client-ca", clients.authority(), partner.authority(), own.authority(), renewed.authority());
+        assertThat(reload()).isEmpty();
+        assertThat(before.isStale()).isTrue();
+        assertRejected(clients, "CN=cart", CART);
+        assertThat(userOf(own, "CN=any", CART)).isEqualTo("cart");
+        assertThat(userOf(renewed, "CN=any", CART)).isEqualTo("cart");
+        assertThat(userOf("CN=alice")).isEqualTo("alice");
+    }
+
+    @Test
+    void theNameConstraintsOfARootAuthorityApply() throws IOException {
+        // The long name makes the extension longer than 127 bytes, for which DER has another form of length.
+        var domains = subtrees(GeneralName.uniformResourceIdentifier, "example.org", "long.".repeat(30) + "org");
+        var inside = constrained("inside", new NameConstraints(domains, null));
+        var outside = constrained("outside", new NameConstraints(null, domains));
+        var shop = constrained("shop", new NameConstraints(subtrees(GeneralName.directoryName, "O=Shop"), null));
+        install("client-ca", inside.authority(), outside.authority(), shop.authority());
+        open();
+
+        assertThat(userOf(inside, "CN=cart", CART)).isEqualTo("cart");
+        assertRejected(inside, "CN=cart", "spiffe://other.org/cart");
+        assertRejected(inside, "CN=cart", "spiffe://no_host_name/cart");
+        assertRejected(outside, "CN=cart", CART);
+        assertThat(userOf(shop, "O=Shop,CN=alice")).isEqualTo("alice");
+        assertRejected(shop, "O=Partner,CN=alice");
+    }
+
+    private static Extension usage(int besidesSignatures) throws IOException {
+        return Extension.create(Extension.keyUsage, true, new KeyUsage(KeyUsage.digitalSignature | besidesSignatures));
+    }
+
+    private TestCa authorityOf(String name, String trustDomain) throws IOException {
+        var names = new GeneralNames(new GeneralName(GeneralName.uniformResourceIdentifier, trustDomain));
+        return TestCa.root(dir.resolve(name), Extension.create(Extension.subjectAlternativeName, false, names));
+    }
+
+    private TestCa constrained(String name, NameConstraints constraints) throws IOException {
+        return TestCa.root(dir.resolve(name), Extension.create(Extension.nameConstraints, true, constraints));
+    }
+
+    private static GeneralSubtree[] subtrees(int type, String... names) {
+        return Stream.of(names)
+                .map(name -> new GeneralSubtree(new GeneralName(type, name)))
+                .toArray(GeneralSubtree[]::new);
+    }
+
+    private void assertRejected(TestCa authority, String subject, String... uris) {
+        assertThatThrownBy(() -> userOf(authority, subject, uris))
+                .isInstanceOf(SSLException.class)
+                .hasCauseInstanceOf(CertificateException.class);
     }
 
     @Test
@@ -187,7 +273,11 @@ class ClientCertificateTest {
 
     /** The name of the user, or else why there is none. */
     private String userOf(String subject, String... uris) throws SSLException {
-        var connection = connect(clients.client("any", subject, uris).ofClient("any", nodes), "TLSv1.3");
+        return userOf(clients, subject, uris);
+    }
+
+    private String userOf(TestCa authority, String subject, String... uris) throws SSLException {
+        var connection = connect(authority.client("any", subject, uris).ofClient("any", nodes), "TLSv1.3");
         try {
             return access().caller(null, connection).name();
         } catch (AccessDenied denied) {

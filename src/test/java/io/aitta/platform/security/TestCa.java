@@ -43,6 +43,9 @@ public final class TestCa {
     /** Null if the script has made the files. */
     private final KeyPair keys;
 
+    /** Further extensions of the certificates that this object issues. */
+    private List<Extension> extensions = List.of();
+
     /** @param nodes such as {@code n1=127.0.0.1,localhost} */
     public TestCa(Path dir, String... nodes) {
         this(dir, newKeys());
@@ -64,6 +67,23 @@ public final class TestCa {
         var ca = new TestCa(dir, newKeys());
         ca.name = NAME + " for clients";
         ca.issueAuthority(Instant.now().minus(Duration.ofDays(1)), Instant.now().plus(Duration.ofDays(1)));
+        return ca;
+    }
+
+    /** A root authority for clients with further extensions. Its name is that of its directory. */
+    static TestCa root(Path dir, Extension... extensions) {
+        var ca = new TestCa(dir, newKeys());
+        ca.name = "CN=" + dir.getFileName();
+        var now = Instant.now();
+        ca.adding(extensions).issueAuthority(now.minus(Duration.ofDays(1)), now.plus(Duration.ofDays(1)));
+        return ca;
+    }
+
+    /** The same authority, which adds extensions to each certificate. */
+    TestCa adding(Extension... added) {
+        var ca = new TestCa(dir, keys);
+        ca.name = name;
+        ca.extensions = List.of(added);
         return ca;
     }
 
@@ -189,6 +209,9 @@ public final class TestCa {
                             new X500Name(subject),
                             of.getPublic())
                     .addExtension(extension, false, value);
+            for (var added : extensions) {
+                builder.addExtension(added);
+            }
             if (usages.length > 0) {
                 builder.addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(usages));
             }

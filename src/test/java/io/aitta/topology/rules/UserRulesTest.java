@@ -123,6 +123,7 @@ class UserRulesTest {
                 certified("other", "other"),
                 certified("other", "CN=other,O=Shop"),
                 certified("other", "spiffe://example.org/*"),
+                certified("other", "spiffe://example.org"),
                 certified("other", Tokens.hashed("a")))) {
             assertThat(decide(command)).startsWith("BAD_USER");
         }

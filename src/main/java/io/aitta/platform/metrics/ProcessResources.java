@@ -18,11 +18,6 @@ import java.util.regex.Pattern;
 public final class ProcessResources {
     private static final Path STATUS = Path.of("/proc/self/status");
     private static final Path STAT = Path.of("/proc/self/stat");
-    private static final Path CGROUP = Path.of("/sys/fs/cgroup");
-    private static final Path OWN_GROUPS = Path.of("/proc/self/cgroup");
-    private static final Pattern GROUP_V2 = Pattern.compile("^0::/(.*)$", Pattern.MULTILINE);
-    private static final Pattern GROUP_V1 = Pattern.compile("^\\d+:(?:\\w+,)*cpu(?:,\\w+)*:/(.*)$", Pattern.MULTILINE);
-    private static final Pattern QUOTA = Pattern.compile("([1-9]\\d*) ([1-9]\\d*)");
     private static final Pattern RESIDENT = Pattern.compile("VmHWM:\\s*(\\d+) kB\\s+VmRSS:\\s*(\\d+) kB");
 
     /** The position of utime among the fields after the program's name: see proc(5). The next one is stime. */
@@ -50,38 +45,13 @@ public final class ProcessResources {
     /** The memory limit of the container, or else the machine's memory; 0 if it is unknown. */
     public static long memoryLimitBytes() {
         return ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
-                ? system.getTotalMemorySize()
+                ? Math.min(system.getTotalMemorySize(), ControlGroups.OWN.memoryBytes())
                 : 0;
     }
 
-    /**
-     * The cores that this process may use. The JVM rounds a container's CPU quota up to whole cores, so the quota is read
-     * from the control group, of version 2 or 1.
-     */
+    /** The cores that this process may use; a fraction under a container's CPU quota. */
     public static double cores() {
-        String groups = read(OWN_GROUPS);
-        var version1 = GROUP_V1.matcher(groups);
-        var version2 = GROUP_V2.matcher(groups);
-        boolean isVersion1 = version1.find();
-        Path root = isVersion1 ? CGROUP.resolve("cpu") : CGROUP;
-        String own = isVersion1 ? version1.group(1) : version2.find() ? version2.group(1) : "";
-        double cores = Runtime.getRuntime().availableProcessors();
-        // The quota of a parent applies too. A container may see its own group as the root.
-        for (Path group = root.resolve(own); group != null && group.startsWith(root); group = group.getParent()) {
-            String quota = isVersion1
-                    ? read(group.resolve("cpu.cfs_quota_us")).strip() + " " + read(group.resolve("cpu.cfs_period_us"))
-                    : read(group.resolve("cpu.max"));
-            cores = cores(quota, cores);
-        }
-        return cores;
-    }
-
-    /** @param quota the CPU time and its period, such as "50000 100000". Without a limit, the time is "max" or -1 */
-    static double cores(String quota, double available) {
-        var limit = QUOTA.matcher(quota.strip());
-        return limit.matches()
-                ? Math.min(available, Double.parseDouble(limit.group(1)) / Double.parseDouble(limit.group(2)))
-                : available;
+        return ControlGroups.OWN.cores(Runtime.getRuntime().availableProcessors());
     }
 
     /** The CPU time of all threads so far; 0 if it is unknown. */
@@ -110,7 +80,8 @@ public final class ProcessResources {
         return BigDecimal.valueOf(Long.parseLong(ticks), 2);
     }
 
-    private static String read(Path file) {
+    /** The text of a file of the kernel; empty if this system has no such file. */
+    static String read(Path file) {
         try {
             return Files.isReadable(file) ? Files.readString(file, StandardCharsets.ISO_8859_1) : "";
         } catch (IOException failure) {

@@ -1,8 +1,6 @@
 package io.aitta.storage.rocksdb;
 
-import com.sun.management.OperatingSystemMXBean;
 import io.aitta.common.HeapShare;
-import java.lang.management.ManagementFactory;
 
 /**
  * Default store sizes, derived from the resources of the machine or container.
@@ -21,11 +19,6 @@ public record StoreSizing(long memoryBytes, long heapBytes) {
 
     /** About 350,000 small rows. Each takes five objects, so more rows belong in the block cache, outside the heap. */
     private static final long MAX_ROW_CACHE_BYTES = 128 << 20;
-
-    public static StoreSizing ofThisMachine() {
-        var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-        return new StoreSizing(system.getTotalMemorySize(), HeapShare.heapBytes());
-    }
 
     /**
      * The default size of the block cache: half of the memory that the JVM leaves free. The operating system uses the

@@ -3,6 +3,7 @@ package io.aitta.tools.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.LauncherOptions;
+import io.aitta.platform.metrics.ControlGroups;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -161,6 +162,26 @@ class LauncherTest {
         assertThat(run(Map.of(), "serve").text.split("\\s+"))
                 .filteredOn(word -> word.matches("-X(X:|m).*") && !word.contains("HugePages"))
                 .containsExactlyElementsOf(LauncherOptions.NODE);
+    }
+
+    @Test
+    void aNodeIsSizedByTheMemoryLimitThatItsJvmMisses() throws Exception {
+        run(Map.of(), "get");
+        executable(
+                dir.resolve("jdk/bin/java"),
+                """
+                case $* in
+                    *%s) echo '[warning] of the JVM'; echo -XX:MaxRAM=2147483648 ;;
+                    *-XX:MaxRAM=2147483648*-version) echo size_t MaxHeapSize = 1073741824 ;;
+                    *) echo "$*" ;;
+                esac
+                """
+                        .formatted(ControlGroups.class.getName()));
+        assertThat(run(Map.of(), "serve").text)
+                .contains("-XX:MaxRAM=2147483648", "-Xmn256m")
+                .doesNotContain("[warning]");
+        assertThat(run(Map.of("JAVA_TOOL_OPTIONS", "-XX:MaxRAM=1g"), "serve").text)
+                .doesNotContain("-XX:MaxRAM=2147483648");
     }
 
     /** The real JVM must accept the launcher's options together with the user's, and without a warning. */

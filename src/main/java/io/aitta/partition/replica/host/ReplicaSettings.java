@@ -1,11 +1,13 @@
 package io.aitta.partition.replica.host;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
 import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.platform.config.ConfigSection;
 import io.aitta.platform.config.LiveSettings;
+import io.aitta.platform.metrics.ProcessResources;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;
@@ -55,7 +57,7 @@ public record ReplicaSettings(
         var settings = live.current();
         var replication = settings.section("aitta.replication");
         var store = settings.section("aitta.store");
-        var machine = StoreSizing.ofThisMachine();
+        var machine = new StoreSizing(ProcessResources.memoryLimitBytes(), HeapShare.heapBytes());
         return new ReplicaSettings(
                 new RaftConfig(
                         nanos(replication, "lease"),

@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
  * @param hasTitle whether there is text above the header
  */
 record CsvHeader(int line, int offset, char separator, boolean isSpaced, boolean hasTitle) {
-    private static final String SEPARATORS = ",;\t|";
+    private static final List<Character> SEPARATORS = List.of(',', ';', '\t', '|');
     private static final int SEARCHED_LINES = 50;
     private static final Pattern LINE = Pattern.compile("([^\r\n]*)(?:\r\n|\r|\n|\\z)");
 
@@ -45,7 +45,7 @@ record CsvHeader(int line, int offset, char separator, boolean isSpaced, boolean
             if (line < options.headerLine()) {
                 continue;
             }
-            for (char separator : SEPARATORS.toCharArray()) {
+            for (char separator : SEPARATORS) {
                 var cells = cellsAt(start, lines.start(), separator);
                 if (options.requiredColumns().stream()
                         .allMatch(column -> cells.stream().anyMatch(cell -> FieldNames.areAlike(column, cell)))) {

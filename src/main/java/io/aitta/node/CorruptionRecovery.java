@@ -179,6 +179,8 @@ final class CorruptionRecovery implements AutoCloseable {
         var peers = agents.statuses(
                         byPeer.keySet(),
                         peer -> NodeAgentClient.replicasOf(byPeer.getOrDefault(peer, List.of()))
+                                // For its load, a peer queries its journal. Only the final decision needs that proof.
+                                .setLoad(participation.isSuspended())
                                 .build(),
                         REQUEST_TIMEOUT)
                 .toCompletableFuture();

@@ -103,6 +103,10 @@ final class RebuildCheck {
         if (node.getCorrupt()) {
             return Optional.of("has corrupt data too");
         }
+        // An idle node that shares this node's database notices the same loss only when it next uses its journal.
+        if (node.hasLoad() && node.getLoad().getStatus().getJournalBytes() == 0) {
+            return Optional.of("cannot use its journal");
+        }
         var replica = node.getReplicasMap().get(group.partition().encoded());
         if (replica == null || replica.getState().getFailed()) {
             return Optional.of("has no running replica");

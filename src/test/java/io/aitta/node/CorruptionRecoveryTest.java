@@ -55,6 +55,9 @@ class CorruptionRecoveryTest {
 
     private final Participation participation = new Participation(new LocalReplicas());
     private final Map<NodeId, NodeReport> peers = new HashMap<>();
+    /** 0 if the journal cannot be queried. */
+    private long journalBytesOfPeers = 4096;
+
     private Membership members = Membership.ofVoters(N1, N2, N3);
     private Instant wall = NOW;
     private long nanos;
@@ -164,6 +167,15 @@ class CorruptionRecoveryTest {
         assertThat(participation.isSuspended()).isFalse();
     }
 
+    /** As when the nodes share a database that has lost commits, and this node is the first to notice. */
+    @Test
+    void peersWhoseJournalsFailWhenTheyAreUsedCancelTheRebuild() {
+        journalBytesOfPeers = 0;
+        assertThat(recovery().attempt().orElseThrow()).contains("node n2 cannot use its journal");
+        assertThat(Rebuild.pendingIn(dataDir)).isEmpty();
+        assertThat(participation.isSuspended()).isFalse();
+    }
+
     @Test
     void anElectionJustBeforeTheSuspensionCancelsTheRebuild() {
         whileSuspended = () -> reports(N3, Role.ROLE_SECONDARY, 8, false);
@@ -216,7 +228,14 @@ class CorruptionRecoveryTest {
         var agents = new NodeAgentClient(N1, null) {
             @Override
             public CompletionStage<Optional<NodeReport>> status(NodeId node, NodeQuery query, Duration limit) {
-                return respond(() -> Optional.ofNullable(peers.get(node)));
+                return respond(() -> Optional.ofNullable(peers.get(node))
+                        .map(report -> query.getLoad() ? withLoad(report) : report));
+            }
+
+            private NodeReport withLoad(NodeReport report) {
+                var loaded = report.toBuilder();
+                loaded.getLoadBuilder().getStatusBuilder().setJournalBytes(journalBytesOfPeers);
+                return loaded.build();
             }
 
             @Override

@@ -102,7 +102,9 @@ public final class LockWaiters {
         private final long waitNanos;
         private final Listener listener;
         private long begunNanos;
-        /** Whether a transaction has been sent since the call began. */
+        /** Whether a read of the lock has been sent since the call began. */
+        private boolean hasRead;
+        /** Whether the changes of the queue have been sent since the call began. */
         private boolean isAnnounced;
 
         private boolean isTold;
@@ -197,15 +199,14 @@ public final class LockWaiters {
             giveBack(ended);
         } else if (known != null) {
             proceedFrom(known);
+        } else if (!waiters.isEmpty() && environment.hasLeaseRecords()) {
+            // A read takes no log entry, and a free lock needs no place in the queue.
+            runAndRead(keys.transaction(), response -> {});
         } else if (!waiters.isEmpty()) {
             var ifUncontended = keys.transaction()
                     .addCompares(LockKeys.hasVersion(keys.key(), 0))
                     .addCompares(LockKeys.hasVersion(keys.queueKey(), 0));
-            if (environment.hasLeaseRecords()) {
-                send(ifUncontended, "", response -> {});
-            } else {
-                writeClaim(ifUncontended, waiters.values().iterator().next(), false, false);
-            }
+            writeClaim(ifUncontended, waiters.values().iterator().next(), false, false);
         }
     }
 
@@ -269,7 +270,7 @@ public final class LockWaiters {
                     ? waiters.get(first.get())
                     : waiters.values().stream()
                             .findFirst()
-                            .filter(waiter -> waiter.isAnnounced)
+                            .filter(waiter -> waiter.hasRead)
                             .orElse(null);
         }
         return next != null && isFreeFor(known, next) ? next : null;
@@ -486,6 +487,7 @@ public final class LockWaiters {
         if (request.getComparesCount() > 0) {
             request.addAllElseOperations(reads);
         }
+        waiters.values().forEach(waiter -> waiter.hasRead = true);
         run(request, response -> {
             then.accept(response);
             if (!environment.hasLeaseRecords()) {

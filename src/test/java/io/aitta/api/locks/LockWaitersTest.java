@@ -4,6 +4,8 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
+import io.aitta.kv.Operations;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ResponseHeader;
@@ -16,7 +18,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
-/** The limit on lease records, which a real node would take thousands of locks to reach. */
+/** What an acquisition writes, and the limit on lease records, which a real node would take thousands of locks to reach. */
 class LockWaitersTest implements LockWaiters.Environment, LockWaiters.Listener {
     private static final LockKeys LOCK = new LockKeys("jobs", copyFromUtf8("a"));
     private static final Claim CLAIM =
@@ -39,6 +41,14 @@ class LockWaitersTest implements LockWaiters.Environment, LockWaiters.Listener {
         assertThat(countedBy(record.replace(7, Optional.of(CLAIM), Optional.of(CLAIM))
                         .build()))
                 .isZero();
+    }
+
+    @Test
+    void aCallReadsAFreeLockWithoutALogEntry() {
+        new LockWaiters(LOCK, this).add(new LockWaiters.Waiter(CLAIM, "", Long.MAX_VALUE, this));
+
+        assertThat(Operations.onlyReads(Operation.newBuilder().setTransaction(sent)))
+                .isTrue();
     }
 
     @Test

@@ -188,12 +188,14 @@ final class Election {
                 && rules.mayLead(request.term(), request.lastTerm())
                 && rules.isUpToDate(request.lastTerm(), request.lastIndex(), state.log());
         var vote = granted ? Optional.of(from) : newTerm ? Optional.<NodeId>empty() : state.votedFor();
-        if (newTerm || !vote.equals(state.votedFor())) {
+        boolean isNewBallot = newTerm || !vote.equals(state.votedFor());
+        if (isNewBallot) {
             ready.events().add(raft.ballot(request.term(), vote));
             votedAt = granted ? now : NEVER;
             supportedRival = granted ? from : null;
         }
-        if (newTerm) {
+        // A pre-candidate of the same term withdraws too, or it could depose the rival that it has just elected.
+        if (newTerm || isNewBallot && raft.role() == Status.Role.PRE_CANDIDATE) {
             var reason = request.transfer() ? Reason.TRANSFER_TO : Reason.OTHER_CANDIDATE;
             raft.becomeSecondary(Optional.empty(), reason.cause(from), ready);
         }

@@ -444,9 +444,11 @@ public final class RaftNode {
         if (!term.isNewerThan(state.term())) {
             return false;
         }
+        // In a transfer, the newer term is that of the target, whose vote request is on its way.
+        boolean hasSuccessor = primary != null && primary.isTransferring();
         ready.events().add(ballot(term, Optional.empty()));
         becomeSecondary(Optional.empty(), Reason.NEWER_TERM.cause(from), ready);
-        election.schedule(now);
+        election.schedule(now + (hasSuccessor ? config.electionRetryNanos() : 0));
         return true;
     }
 

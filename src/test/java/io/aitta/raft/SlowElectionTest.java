@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Slow nodes, disks and messages delay an election, but do not make it fail. */
@@ -45,6 +46,36 @@ class SlowElectionTest {
             timeOut(primary);
         }
         assertThat(primary.raft.isElecting()).isFalse();
+    }
+
+    /** While B writes its own vote, it rejects an append. That response overtakes its vote request. */
+    @Test
+    void aPrimaryDoesNotStandAgainstTheTargetOfItsTransfer() {
+        var primary = Bench.primary();
+        primary.tell(new Input.TransferPrimary(Optional.of(B)));
+        assertThat(primary.last(PeerMessage.TransferNow.class, B)).isPresent();
+
+        primary.hear(B, new PeerMessage.AppendReply(term(2), 0, false, LogIndex.ZERO));
+
+        assertThat(primary.status().role()).isEqualTo(Status.Role.SECONDARY);
+        assertThat(primary.wakesIn()).isEqualTo(300);
+    }
+
+    /** C has voted in term 2 already, and its response tells B of that term before A's vote request arrives. */
+    @Test
+    void aPreCandidateThatVotesForARivalWithdraws() {
+        var voter = withoutPrimary(B);
+        voter.tell(new Input.PeerReachable(A));
+        timeOut(voter);
+        voter.hear(C, new PeerMessage.PreVoteReply(term(2), false, Term.ZERO, LogIndex.ZERO));
+        timeOut(voter);
+        assertThat(voter.status().role()).isEqualTo(Status.Role.PRE_CANDIDATE);
+
+        voter.hear(A, new PeerMessage.RequestVote(term(2), LogIndex.ZERO, Term.ZERO, false));
+        assertThat(voter.last(PeerMessage.VoteReply.class, A)).contains(new PeerMessage.VoteReply(term(2), true));
+        voter.hear(A, new PeerMessage.PreVoteReply(term(2), true, Term.ZERO, LogIndex.ZERO));
+
+        assertThat(voter.state.term()).isEqualTo(term(2));
     }
 
     @Test

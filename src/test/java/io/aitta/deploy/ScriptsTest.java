@@ -130,7 +130,7 @@ class ScriptsTest {
                 """
                 #!/bin/sh
                 case $* in
-                'node list') cat <<END ;;
+                'node list --timeout 1m') cat <<END ;;
                 NODE  STATE    ZONE     WEIGHT
                 n1    up       a             1
                 n2    down     b             1

@@ -249,7 +249,7 @@ class DiskFaultsIT {
         }
     }
 
-    /** Sends up to this many requests of 1 MiB, until one is rejected with DISK_FULL. Returns the keys that were written. */
+    /** Sends up to this many requests of 1 MiB, until one is rejected with DISK_FULL. Returns the keys that may have been written. */
     private List<ByteString> writeValues(AittaTable table, int requests) {
         var keys = new ArrayList<ByteString>();
         boolean isFull = false;
@@ -262,7 +262,9 @@ class DiskFaultsIT {
             }
             var outcomes = table.multiSet(entries).await();
             for (int i = 0; i < outcomes.size(); i++) {
-                if (outcomes.get(i) instanceof WriteOutcome.Failed failed) {
+                // On a slow machine, a first attempt can go without a response. Only a later request then gets the rejection.
+                if (outcomes.get(i) instanceof WriteOutcome.Failed failed
+                        && failed.error().reason() != ErrorReason.OUTCOME_UNKNOWN) {
                     assertThat(failed.error().reason())
                             .as(failed.error().getMessage())
                             .isEqualTo(ErrorReason.DISK_FULL);

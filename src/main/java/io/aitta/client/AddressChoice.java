@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 
 /**
@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
  * <p>If one of the configured endpoints is an advertised address, the client uses the addresses of that kind. Otherwise
  * the client has come through a load balancer, an alias or a forwarded port. The addresses may then lead nowhere, or to
  * another cluster, as 127.0.0.1:7400 does at the other end of a tunnel. So they are probed in the background, and used
- * only after one has responded with this cluster's id. Thread-safe.
+ * only after one has confirmed this cluster's id. A probe carries no token. Thread-safe.
  */
 final class AddressChoice {
     enum Addresses {
@@ -45,7 +45,7 @@ final class AddressChoice {
 
     private final List<Endpoint> given;
     private final LongSupplier nanos;
-    private final Function<Endpoint, CompletionStage<String>> clusterIdAt;
+    private final BiFunction<Endpoint, String, CompletionStage<Boolean>> isInCluster;
 
     private volatile Addresses chosen = Addresses.NONE;
 
@@ -60,13 +60,15 @@ final class AddressChoice {
 
     /**
      * @param given the configured endpoints
-     * @param clusterIdAt asks the node at an endpoint for its cluster id. It must not block or fail, and yields an
-     *     empty id if no node responds
+     * @param isInCluster checks whether a node of the cluster with this id is at an endpoint. It must not block or fail
      */
-    AddressChoice(List<Endpoint> given, LongSupplier nanos, Function<Endpoint, CompletionStage<String>> clusterIdAt) {
+    AddressChoice(
+            List<Endpoint> given,
+            LongSupplier nanos,
+            BiFunction<Endpoint, String, CompletionStage<Boolean>> isInCluster) {
         this.given = given;
         this.nanos = nanos;
-        this.clusterIdAt = clusterIdAt;
+        this.isInCluster = isInCluster;
         this.nextProbeNanos = nanos.getAsLong();
     }
 
@@ -129,8 +131,8 @@ final class AddressChoice {
     }
 
     /**
-     * Probes the given kind of address of a few nodes. Completes with {@code addresses} as soon as one node responds
-     * with this cluster's id, and with NONE if none does.
+     * Probes the given kind of address of a few nodes. Completes with {@code addresses} as soon as one node
+     * confirms this cluster's id, and with NONE if none does.
      */
     private CompletableFuture<Addresses> probe(Topology topology, Addresses addresses) {
         var found = new CompletableFuture<Addresses>();
@@ -138,10 +140,10 @@ final class AddressChoice {
                 .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
                 .flatMap(node -> addresses.of(node).stream())
                 .limit(PROBED_NODES)
-                .map(endpoint -> clusterIdAt
-                        .apply(endpoint)
-                        .thenAccept(id -> {
-                            if (!id.isEmpty() && id.equals(topology.getClusterId())) {
+                .map(endpoint -> isInCluster
+                        .apply(endpoint, topology.getClusterId())
+                        .thenAccept(isOurs -> {
+                            if (isOurs) {
                                 found.complete(addresses);
                             }
                         })

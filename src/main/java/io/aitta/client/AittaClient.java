@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -74,7 +75,7 @@ public final class AittaClient implements AutoCloseable {
         timer = new ScheduledThreadPoolExecutor(1, daemons("aitta-client-timer-"));
         timer.setRemoveOnCancelPolicy(true);
         transport = new Transport(builder.credentials, builder.pipelining, builder.interceptors, executor, timer);
-        router = new Router(builder.endpoints, builder.zone, System::nanoTime, transport::ping, transport::clusterIdAt);
+        router = new Router(builder.endpoints, builder.zone, System::nanoTime, transport::ping, transport::isInCluster);
         calls = new RetryingInvoker(
                 transport,
                 router,
@@ -246,7 +247,7 @@ public final class AittaClient implements AutoCloseable {
          * @throws IllegalArgumentException if the file cannot be read
          */
         public Builder tls(Path trusted) {
-            credentials = credentials.withTls(trusted);
+            credentials = credentials.withTls(Objects.requireNonNull(trusted, "trusted"));
             return this;
         }
 

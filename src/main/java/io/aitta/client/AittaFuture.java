@@ -98,6 +98,16 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
         }
     }
 
+    /** Also stops the call's retries. A write that was already sent may still be applied. */
+    @Override
+    public boolean cancel(boolean mayInterrupt) {
+        boolean isCancelled = super.cancel(mayInterrupt);
+        if (isCancelled) {
+            call.cancel(false);
+        }
+        return isCancelled;
+    }
+
     @Override
     public T get() throws InterruptedException, ExecutionException {
         try {

@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  * Reads and writes the keys of one table. Immutable, thread-safe and cheap to create.
  *
  * <p>Keys and values are bytes. Methods take them as a {@link ByteString}, as a {@code byte[]}, or as a {@code String},
- * which is stored in UTF-8.
+ * which is stored in UTF-8. Text with a lone surrogate has no such form, and causes an {@link IllegalArgumentException}.
  *
  * <p>Every call returns an {@link AittaFuture} immediately; {@link AittaFuture#await} waits for the result. A write is
  * acknowledged when a majority of the replicas has fsynced it. It is applied once, even if it had to be sent several
@@ -207,7 +207,21 @@ public final class AittaTable {
      * @return the key's version
      */
     public AittaFuture<Long> setFields(ByteString key, Map<ByteString, ByteString> fields) {
-        var request = SetFieldsRequest.newBuilder().setKey(key).setTimeToLiveMillis(0);
+        return setFields(key, fields, 0);
+    }
+
+    /**
+     * Like {@link #setFields(ByteString, Map)}, with a time to live for a hash that the call creates.
+     *
+     * @param timeToLive rounded up to milliseconds
+     * @throws IllegalArgumentException if it is not positive
+     */
+    public AittaFuture<Long> setFields(ByteString key, Map<ByteString, ByteString> fields, Duration timeToLive) {
+        return setFields(key, fields, Millis.of("a time to live", timeToLive));
+    }
+
+    private AittaFuture<Long> setFields(ByteString key, Map<ByteString, ByteString> fields, long timeToLiveMillis) {
+        var request = SetFieldsRequest.newBuilder().setKey(key).setTimeToLiveMillis(timeToLiveMillis);
         fields.forEach((name, value) -> request.addFieldsBuilder().setName(name).setValue(value));
         return scope.begin(KvGrpc.getSetFieldsMethod(), key, request, reply -> reply.getVersion());
     }
@@ -557,7 +571,7 @@ public final class AittaTable {
     }
 
     private static ByteString utf8(String text) {
-        return ByteString.copyFromUtf8(text);
+        return Utf8.encode(text);
     }
 
     private static ByteString bytes(byte[] bytes) {

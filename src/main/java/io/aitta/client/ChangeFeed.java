@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
@@ -64,9 +65,9 @@ public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
     /** The position in the feed after the changes that were delivered. */
     @GuardedBy("this")
     private ByteString delivered;
-    /** Completed when changes arrive; null if no caller is waiting. */
+    /** The last result of {@link #next}, until the feed has served it. Its caller may have stopped waiting. */
     @GuardedBy("this")
-    private @Nullable CompletableFuture<Void> waiting;
+    private @Nullable NextChanges waiting;
     /** Tells the subscriber that changes have arrived, or that the feed has failed; null if there is no subscriber. */
     @GuardedBy("this")
     private @Nullable Runnable wakeSubscriber;
@@ -100,38 +101,46 @@ public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
      * Returns the next changes, at least one, as soon as there are any. Does not block. If the feed fails, callbacks
      * get the reason with {@link AittaException#of}.
      *
+     * <p>To stop waiting, cancel the stage's {@code toCompletableFuture()}, or let that future time out, as with {@code
+     * orTimeout} or {@code get}. The future then fails for good, and the changes stay in the feed for the next call. A
+     * stage that was derived from it, as by {@code thenApply}, does not pass a cancellation on.
+     *
      * @throws IllegalStateException if another caller is waiting for changes
      */
     public CompletionStage<List<Change>> next() {
-        return arrival().thenCompose(arrived -> {
-            List<Change> ready;
-            synchronized (this) {
-                if (batches.isEmpty()) {
-                    // Another caller has taken the changes.
-                    return next();
-                }
-                ready = deliverBatch();
+        var next = new NextChanges();
+        synchronized (this) {
+            if (waiting != null && !waiting.isDone()) {
+                throw new IllegalStateException("another caller is already waiting for the next changes");
             }
-            stream.request(1);
-            return CompletableFuture.completedStage(ready);
-        });
+            waiting = next;
+        }
+        serveWaiting();
+        return next;
     }
 
-    /** Completes when there are changes to deliver. Fails when the feed has failed and there are none. */
-    private synchronized CompletionStage<Void> arrival() {
-        if (waiting != null) {
-            throw new IllegalStateException("another caller is already waiting for the next changes");
+    /** Gives the caller of {@link #next} the first batch, or else the failure, if there is either. */
+    private void serveWaiting() {
+        NextChanges served;
+        List<Change> changes = List.of();
+        AittaException why;
+        synchronized (this) {
+            served = waiting;
+            why = failure;
+            if (served == null || batches.isEmpty() && why == null) {
+                return;
+            }
+            waiting = null;
+            if (!batches.isEmpty() && served.claim()) {
+                changes = deliverBatch();
+            }
         }
-        if (!batches.isEmpty()) {
-            return CompletableFuture.completedStage(null);
+        if (!changes.isEmpty()) {
+            stream.request(1);
+            served.deliver(changes);
+        } else if (why != null) {
+            served.completeExceptionally(new CompletionException(why));
         }
-        if (failure != null) {
-            return CompletableFuture.failedStage(failure);
-        }
-        waiting = new CompletableFuture<>();
-        // Return a stage that the caller cannot complete or cancel. Otherwise a caller that stops waiting could lose
-        // changes.
-        return waiting.minimalCompletionStage();
     }
 
     /** Waits for the next change. An interrupt aborts this with {@link Unavailable}. */
@@ -158,12 +167,12 @@ public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
                 if (failure != null) {
                     throw failure.withCurrentStack();
                 }
-                long left = TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
+                long left = deadline - System.nanoTime();
                 if (left <= 0) {
                     return Optional.empty();
                 }
                 try {
-                    wait(left);
+                    TimeUnit.NANOSECONDS.timedWait(this, left);
                 } catch (InterruptedException e) {
                     Thread.currentThread().interrupt();
                     throw new Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for changes");
@@ -272,21 +281,19 @@ public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
         if (!standing.isDone()) {
             callbacks.execute(() -> standing.completeExceptionally(why));
         }
-        wakeReaders(why);
+        wakeReaders();
     }
 
-    /** @param why null if changes have arrived */
-    private void wakeReaders(@Nullable AittaException why) {
-        CompletableFuture<Void> waited;
+    private void wakeReaders() {
+        boolean isAwaited;
         Runnable subscriber;
         synchronized (this) {
-            waited = waiting;
-            waiting = null;
+            isAwaited = waiting != null;
             subscriber = wakeSubscriber;
             notifyAll();
         }
-        if (waited != null) {
-            callbacks.execute(why == null ? () -> waited.complete(null) : () -> waited.completeExceptionally(why));
+        if (isAwaited) {
+            callbacks.execute(this::serveWaiting);
         }
         if (subscriber != null) {
             subscriber.run();
@@ -349,7 +356,7 @@ public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
             if (changes.isEmpty()) {
                 stream.request(1);
             } else {
-                wakeReaders(null);
+                wakeReaders();
             }
         }
 

@@ -20,12 +20,12 @@ public interface Codec<T> {
      */
     T decode(ByteString bytes) throws IOException;
 
-    /** Text in UTF-8. Bytes that are not valid UTF-8 are not decoded. */
+    /** Text in UTF-8. Text with a lone surrogate is not encoded, and bytes that are not valid UTF-8 are not decoded. */
     static Codec<String> string() {
         return new Codec<>() {
             @Override
             public ByteString encode(String text) {
-                return ByteString.copyFromUtf8(text);
+                return Utf8.encode(text);
             }
 
             @Override

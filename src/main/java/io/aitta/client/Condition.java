@@ -46,7 +46,7 @@ public final class Condition {
 
     /** The key exists and has this value, encoded as UTF-8. */
     public static Condition hasValue(String value) {
-        return hasValue(ByteString.copyFromUtf8(value));
+        return hasValue(Utf8.encode(value));
     }
 
     io.aitta.proto.v1.Condition message() {

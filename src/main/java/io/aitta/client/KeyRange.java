@@ -29,12 +29,14 @@ public final class KeyRange {
 
     /** Keys that start with this text. */
     public static KeyRange ofPrefix(String prefix) {
-        return ofPrefix(ByteString.copyFromUtf8(prefix));
+        return ofPrefix(Utf8.encode(prefix));
     }
 
     /**
      * Keys with this hash tag, given without its braces. Using this range reads every key in the tag's bucket, which is
      * 1/256 of the table's slots.
+     *
+     * @throws IllegalArgumentException if it is empty
      */
     public static KeyRange ofTag(ByteString tag) {
         return ALL.withTag(tag);
@@ -42,7 +44,7 @@ public final class KeyRange {
 
     /** Keys with this hash tag, as text. See {@link #ofTag(ByteString)}. */
     public static KeyRange ofTag(String tag) {
-        return ofTag(ByteString.copyFromUtf8(tag));
+        return ofTag(Utf8.encode(tag));
     }
 
     /**
@@ -60,8 +62,15 @@ public final class KeyRange {
         return new KeyRange(range.toBuilder().setPrefix(prefix).build());
     }
 
-    /** Returns this range restricted to keys with this hash tag. An earlier tag is replaced. */
+    /**
+     * Returns this range restricted to keys with this hash tag. An earlier tag is replaced.
+     *
+     * @throws IllegalArgumentException if it is empty, which a node would read as no restriction
+     */
     public KeyRange withTag(ByteString tag) {
+        if (tag.isEmpty()) {
+            throw new IllegalArgumentException("a hash tag cannot be empty");
+        }
         return new KeyRange(range.toBuilder().setTag(tag).build());
     }
 

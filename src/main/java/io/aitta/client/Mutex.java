@@ -59,7 +59,7 @@ public final class Mutex {
 
     /** Returns a view that stores this description of the holder, of at most 4,096 bytes, in the lock's key. */
     public Mutex withHolder(String description) {
-        return new Mutex(scope, key, lease, description);
+        return new Mutex(scope, key, lease, Utf8.checked(description));
     }
 
     /** Like {@link #tryAcquire}, without a timeout. */
@@ -88,7 +88,7 @@ public final class Mutex {
             // A claim that was granted too late, and is lost, is not used again.
             var claim = Claim.newBuilder()
                     .setId(PROCESS + UUID.randomUUID())
-                    .setLeaseMillis(lease.toMillis())
+                    .setLeaseMillis(Millis.of("a lease", lease))
                     .setHolder(holder)
                     .build();
             Optional<Lease> acquired = new LockWait(scope, key, claim, endNanos).await(hasWaited);

@@ -22,7 +22,7 @@ public final class Operation {
     }
 
     private static ByteString utf8(String text) {
-        return ByteString.copyFromUtf8(text);
+        return Utf8.encode(text);
     }
 
     public static Operation get(ByteString key) {
@@ -54,6 +54,18 @@ public final class Operation {
     /** @param timeToLive must be positive; rounded up to milliseconds */
     public static Operation set(String key, String value, Duration timeToLive) {
         return set(utf8(key), utf8(value), timeToLive);
+    }
+
+    /** Stores a value that never expires, whatever the table's default is. */
+    public static Operation setNeverExpiring(ByteString key, ByteString value) {
+        return new Operation(
+                key,
+                builder -> builder.getSetBuilder().setKey(key).setValue(value).setTimeToLiveMillis(0));
+    }
+
+    /** See {@link #setNeverExpiring(ByteString, ByteString)}. */
+    public static Operation setNeverExpiring(String key, String value) {
+        return setNeverExpiring(utf8(key), utf8(value));
     }
 
     public static Operation delete(ByteString key) {

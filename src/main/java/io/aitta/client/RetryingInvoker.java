@@ -332,6 +332,10 @@ final class RetryingInvoker {
         }
 
         private void send() {
+            if (result.isCancelled()) {
+                abort(new Unavailable(ErrorReason.INTERRUPTED, "the call was cancelled"));
+                return;
+            }
             long now = System.nanoTime();
             Endpoint node = pick();
             boolean changes = call.idempotency != IdempotencyLevel.NO_SIDE_EFFECTS;

@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
@@ -106,19 +107,19 @@ final class Router {
      * @param zone the client's zone; empty if unknown
      * @param nanos the monotonic clock, as {@link System#nanoTime}
      * @param ping tells whether a node responds; must not block or fail
-     * @param clusterIdAt see {@link AddressChoice}
+     * @param isInCluster see {@link AddressChoice}
      */
     Router(
             List<Endpoint> given,
             String zone,
             LongSupplier nanos,
             Function<Endpoint, CompletionStage<Boolean>> ping,
-            Function<Endpoint, CompletionStage<String>> clusterIdAt) {
+            BiFunction<Endpoint, String, CompletionStage<Boolean>> isInCluster) {
         this.given = List.copyOf(given);
         this.zone = zone;
         this.nanos = nanos;
         this.stats = new NodeStats(nanos, ping);
-        this.choice = new AddressChoice(this.given, nanos, clusterIdAt);
+        this.choice = new AddressChoice(this.given, nanos, isInCluster);
         this.view =
                 new View(Topology.getDefaultInstance(), Addresses.NONE, Map.of(), all(List.of()), Map.of(), Set.of());
     }

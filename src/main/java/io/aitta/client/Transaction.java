@@ -71,7 +71,7 @@ public final class Transaction {
 
         /** See {@link #when(ByteString, Condition)}. */
         public Builder when(String key, Condition condition) {
-            return when(ByteString.copyFromUtf8(key), condition);
+            return when(Utf8.encode(key), condition);
         }
 
         /** Adds operations to execute if all conditions hold. Each sees the results of those before it. */

@@ -17,8 +17,15 @@ public record VersionedValue(ByteString bytes, long version, Optional<Duration> 
         this(bytes, version, Optional.empty());
     }
 
-    /** The value as text, read as UTF-8. */
+    /**
+     * The value as text, read as UTF-8.
+     *
+     * @throws IllegalStateException if the value is not valid UTF-8
+     */
     public String utf8() {
+        if (!bytes.isValidUtf8()) {
+            throw new IllegalStateException("the value is not valid UTF-8; read it with bytes()");
+        }
         return bytes.toStringUtf8();
     }
 }

@@ -23,7 +23,7 @@ public final class WatchTarget {
 
     /** One key, as text. */
     public static WatchTarget key(String key) {
-        return key(ByteString.copyFromUtf8(key));
+        return key(Utf8.encode(key));
     }
 
     /**
@@ -36,7 +36,7 @@ public final class WatchTarget {
 
     /** All keys that start with this text. See {@link #prefix(ByteString)}. */
     public static WatchTarget prefix(String prefix) {
-        return prefix(ByteString.copyFromUtf8(prefix));
+        return prefix(Utf8.encode(prefix));
     }
 
     /** All keys of the table. */

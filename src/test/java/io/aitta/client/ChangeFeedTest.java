@@ -20,10 +20,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowingConsumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -280,12 +280,32 @@ class ChangeFeedTest extends SingleNodeFixture {
 
     @Test
     void aCallerThatStopsWaitingLosesNoChange() throws Exception {
-        var feed = watch(WatchTarget.table());
-        var next = feed.next();
-        var withShortTimeout = next.toCompletableFuture().orTimeout(1, TimeUnit.MILLISECONDS);
-        assertThatThrownBy(withShortTimeout::join).hasCauseInstanceOf(TimeoutException.class);
-        set("k", "v");
-        assertThat(get(next)).extracting(Change::value).containsExactly(bytes("v"));
+        List<ThrowingConsumer<CompletableFuture<?>>> waysToStop = List.of(
+                next -> next.orTimeout(1, TimeUnit.MILLISECONDS).join(),
+                next -> next.get(1, TimeUnit.MILLISECONDS),
+                next -> {
+                    Thread.currentThread().interrupt();
+                    next.get();
+                },
+                next -> {
+                    next.cancel(false);
+                    next.join();
+                });
+        try (var feed = watch(WatchTarget.table())) {
+            for (var stop : waysToStop) {
+                assertThatThrownBy(() -> stop.acceptThrows(feed.next().toCompletableFuture()))
+                        .isNotExactlyInstanceOf(IllegalStateException.class);
+                String value = "after " + waysToStop.indexOf(stop);
+                set("k", value);
+                assertThat(get(feed.next())).extracting(Change::value).containsExactly(bytes(value));
+            }
+            feed.next()
+                    .toCompletableFuture()
+                    .completeOnTimeout(List.of(), 1, TimeUnit.MILLISECONDS)
+                    .join();
+            set("k", "last");
+            assertThat(feed.take().value()).isEqualTo(bytes("last"));
+        }
     }
 
     @Test

@@ -1,22 +1,34 @@
 package io.aitta.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.Eventually;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.common.NewTables;
+import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
+import io.grpc.ManagedChannelBuilder;
+import io.grpc.Metadata;
+import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -170,6 +182,86 @@ class ClientRoutingTest extends SingleNodeFixture {
         for (int i = 0; i < 20; i++) {
             assertThat(eventual.get(KEY).await()).isEmpty();
         }
+    }
+
+    @Test
+    void aCancelledCallIsNotSentAgain() {
+        try (var small = AittaClient.builder()
+                .endpoints(proxy.endpoints())
+                .deadline(Duration.ofDays(1))
+                .maxPendingCalls(1)
+                .build()) {
+            proxy.stub(SetRequest.class, request -> {
+                throw GrpcProxy.error(Status.Code.UNAVAILABLE, "NO_QUORUM", "not now", Duration.ZERO, Map.of());
+            });
+            var write = small.table("t").set(KEY, KEY);
+            Eventually.holds(() -> assertThat(proxy.received(SetRequest.class)).isNotEmpty());
+            assertThat(write.cancel(false)).isTrue();
+            Eventually.holds(() -> assertThat(small.table("t").get(KEY)).succeedsWithin(Duration.ofSeconds(20)));
+        }
+    }
+
+    @Test
+    void anAdvertisedAddressGetsNoTokenBeforeItIsKnownToBeOfThisCluster() throws IOException {
+        var headers = new CopyOnWriteArrayList<Metadata>();
+        var foreign = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                .addStreamTracerFactory(new ServerStreamTracer.Factory() {
+                    @Override
+                    public ServerStreamTracer newServerStreamTracer(String method, Metadata received) {
+                        headers.add(received);
+                        return new ServerStreamTracer() {};
+                    }
+                })
+                .build()
+                .start();
+        advertise("127.0.0.1:" + foreign.getPort());
+        try (var tunnelled = AittaClient.builder()
+                .endpoints(proxy.endpoints())
+                .token("s3cret")
+                .build()) {
+            Eventually.holds(() -> {
+                tunnelled.table("t").get(KEY).await();
+                assertThat(headers).isNotEmpty();
+            });
+            assertThat(headers).noneMatch(sent -> sent.keys().contains("authorization"));
+        } finally {
+            foreign.shutdownNow();
+        }
+    }
+
+    @Test
+    void aClientBehindAProxyGoesStraightToANodeThatItCanReach() {
+        advertise(endpoints());
+        try (var behind = AittaClient.builder().endpoints(proxy.endpoints()).build()) {
+            Eventually.holds(() -> {
+                int before = proxy.received().size();
+                behind.table("t").get(KEY).await();
+                assertThat(proxy.received()).hasSize(before);
+            });
+        }
+    }
+
+    @Test
+    void aNodeDoesNotRespondForAnotherCluster() {
+        var channel =
+                ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
+        var request =
+                HealthCheckRequest.newBuilder().setService("cluster/another").build();
+        try {
+            assertThatThrownBy(() -> HealthGrpc.newBlockingStub(channel).check(request))
+                    .hasMessageStartingWith("NOT_FOUND");
+        } finally {
+            channel.shutdownNow();
+        }
+    }
+
+    /** Makes the topology name this address for all nodes, instead of the proxy's ports. */
+    private void advertise(String address) {
+        proxy.edit(Topology.class, topology -> {
+            var edited = topology.toBuilder();
+            edited.getNodesBuilderList().forEach(node -> node.setGrpcEndpoint(address));
+            return edited.build();
+        });
     }
 
     private Set<Integer> nodesAsked(AittaTable view) {

@@ -48,7 +48,7 @@ class RouterTest {
         topology.publish(FakeTopology.of(1, "t", 2));
         topology.splitAt(1, 12_288);
         topology.splitAt(2, 14_336);
-        var informed = new Router(List.of(Endpoint.parse("a:1")), "", () -> 0, this::ping, this::clusterIdAt);
+        var informed = new Router(List.of(Endpoint.parse("a:1")), "", () -> 0, this::ping, this::isInCluster);
         informed.learn(topology.current());
         assertThat(informed.withAncestors("t", IntStream.of(3))).containsExactly(3, 2, 1);
     }
@@ -56,7 +56,7 @@ class RouterTest {
     @Test
     void aKeyGoesToThePrimaryOfThePartitionThatOwnsItsSlot() {
         var router =
-                new Router(List.of(Endpoint.parse("10.0.0.1:7400")), "", () -> nanos, this::ping, this::clusterIdAt);
+                new Router(List.of(Endpoint.parse("10.0.0.1:7400")), "", () -> nanos, this::ping, this::isInCluster);
         router.learn(FakeTopology.uneven().toBuilder().setEpoch(99).build());
         var inSlot866 = new Router.Place("t", "hello".getBytes(StandardCharsets.UTF_8));
         assertThat(router.pick(inSlot866, Router.Preference.PRIMARY, Set.of()))
@@ -65,7 +65,7 @@ class RouterTest {
 
     @Test
     void theConfiguredEndpointsAreUsedUntilATopologyIsKnown() {
-        var fresh = new Router(List.of(node(1), node(2)), "", () -> nanos, this::ping, this::clusterIdAt);
+        var fresh = new Router(List.of(node(1), node(2)), "", () -> nanos, this::ping, this::isInCluster);
         assertThat(picks(fresh, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2));
     }
 
@@ -315,7 +315,7 @@ class RouterTest {
                     .getExternalBuilder()
                     .setGrpcEndpoint(external(n).toString());
         }
-        var informed = new Router(List.of(given), "", () -> nanos, this::ping, this::clusterIdAt);
+        var informed = new Router(List.of(given), "", () -> nanos, this::ping, this::isInCluster);
         informed.learn(topology.build());
         return informed;
     }
@@ -324,9 +324,9 @@ class RouterTest {
         return new Endpoint("gateway", 7400 + n);
     }
 
-    private CompletableFuture<String> clusterIdAt(Endpoint address) {
+    private CompletableFuture<Boolean> isInCluster(Endpoint address, String clusterId) {
         probed.add(address);
-        return CompletableFuture.completedFuture(clusters.getOrDefault(address, ""));
+        return CompletableFuture.completedFuture(clusterId.equals(clusters.get(address)));
     }
 
     /** Picks an endpoint 1,000 times and counts how often each one is picked. */
@@ -353,7 +353,7 @@ class RouterTest {
     }
 
     private Router router(String zone) {
-        var router = new Router(List.of(node(5)), zone, () -> nanos, this::ping, this::clusterIdAt);
+        var router = new Router(List.of(node(5)), zone, () -> nanos, this::ping, this::isInCluster);
         router.learn(topology(1));
         return router;
     }

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.Topology;
+import java.io.File;
 import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
@@ -18,7 +19,8 @@ import org.junit.jupiter.api.Test;
 
 /** The Java client's part of the test vectors that the Python and Node.js clients pass too. */
 class RoutingVectorsTest {
-    private final JsonNode vectors = new ObjectMapper().readTree(getClass().getResource("/conformance/routing.json"));
+    private final JsonNode vectors =
+            new ObjectMapper().readTree(new File("src/test/resources/conformance/routing.json"));
 
     RoutingVectorsTest() throws IOException {}
 
@@ -34,13 +36,17 @@ class RoutingVectorsTest {
         JsonFormat.parser().merge(vectors.get("topology").toString(), topology);
         assertThat(vectors.get("routes")).isNotEmpty().allSatisfy(vector -> {
             var given = List.of(Endpoint.parse(vector.get("given").asText()));
-            var router = new Router(given, "", () -> 0, node -> completedFuture(false), node -> completedFuture(""));
+            var router = new Router(
+                    given, "", () -> 0, node -> completedFuture(false), (node, cluster) -> completedFuture(false));
             router.learn(topology.build());
             var place = new Router.Place(vector.get("table").asText(), key(vector));
             assertThat(Stream.generate(() -> router.pick(place, Router.Preference.PRIMARY, Set.of()))
                             .limit(100)
                             .map(Endpoint::toString))
-                    .isSubsetOf(vector.get("oneOf").valueStream().map(JsonNode::asText).toList());
+                    .isSubsetOf(vector.get("oneOf")
+                            .valueStream()
+                            .map(JsonNode::asText)
+                            .toList());
         });
     }
 

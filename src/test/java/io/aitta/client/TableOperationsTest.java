@@ -19,6 +19,7 @@ import io.aitta.proto.v1.MultiDeleteRequest;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TransactionRequest;
 import io.grpc.Status;
 import java.time.Duration;
@@ -91,6 +92,18 @@ class TableOperationsTest extends SingleNodeFixture {
                         .build());
         assertThat(sent.hasTimeToLiveMillis()).as("not the table's default").isTrue();
         assertThat(sent.getHeader().hasSession()).isTrue();
+    }
+
+    @Test
+    void aNewHashAndAWriteInATransactionCanOverrideTheDefaultTimeToLive() {
+        createTable("expiring", 1);
+        alterTable("expiring", TableOptions.newBuilder().setDefaultTimeToLiveMillis(60_000));
+        var expiring = client.table("expiring");
+        expiring.setFields(KEY, Map.of(KEY, KEY), HOUR).await();
+        assertAboutAnHour(expiring.timeToLive(KEY).await().orElseThrow().remaining());
+        expiring.transaction(Transaction.of(Operation.setNeverExpiring("b", "")))
+                .await();
+        assertThat(expiring.timeToLive("b").await().orElseThrow().remaining()).isEmpty();
     }
 
     @Test

@@ -182,7 +182,8 @@ public final class GrpcServer {
                 services.partitions(), services.commands(), services.collections(), services.routing(), call);
         var health = new HealthService(
                 services.ready(),
-                SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()));
+                SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()),
+                () -> services.routing().topology().current().getClusterId());
         return Stream.of(
                         Rpc.allOf(KvProto.getDescriptor(), Kv.class, kv, recorder),
                         Rpc.allOf(LockProto.getDescriptor(), Locking.class, locks::forCall, recorder),

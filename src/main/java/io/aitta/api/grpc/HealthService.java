@@ -13,16 +13,19 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * The standard grpc.health.v1.Health service: SERVING while the node is ready. All services of the node share one
- * status, also under the empty name, which means the node itself.
+ * status, also under the empty name, which means the node itself, and under {@code cluster/ID}. With that name, a client
+ * finds out whether an address belongs to its cluster before it sends a token there.
  *
  * @param ready must be cheap and never block
+ * @param clusterId empty until the node has a topology
  */
-record HealthService(BooleanSupplier ready, Set<String> services) implements Health {
+record HealthService(BooleanSupplier ready, Set<String> services, Supplier<String> clusterId) implements Health {
     /** The interval at which watchers are notified of status changes. */
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(500);
 
@@ -54,7 +57,7 @@ record HealthService(BooleanSupplier ready, Set<String> services) implements Hea
     }
 
     private ServingStatus status(String service) {
-        if (!service.isEmpty() && !services.contains(service)) {
+        if (!service.isEmpty() && !services.contains(service) && !service.equals("cluster/" + clusterId.get())) {
             return ServingStatus.SERVICE_UNKNOWN;
         }
         return ready.getAsBoolean() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;

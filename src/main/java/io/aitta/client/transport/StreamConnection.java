@@ -1,6 +1,7 @@
 package io.aitta.client.transport;
 
 import com.google.protobuf.Empty;
+import com.google.protobuf.StringValue;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;
@@ -88,7 +89,7 @@ final class StreamConnection {
         }
         var options = CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
         var call = channel.newCall(Transport.HEALTH_CHECK, options);
-        Transport.start(call, new Metadata(), Empty.getDefaultInstance(), 1, new ClientCall.Listener<Empty>() {
+        Transport.start(call, new Metadata(), StringValue.getDefaultInstance(), 1, new ClientCall.Listener<Empty>() {
             @Override
             public void onClose(Status status, Metadata trailers) {
                 // Only a timeout matters: any other error either came from the node or has already closed the streams.

@@ -81,12 +81,15 @@ final class Token implements ClientInterceptor {
 
     @Override
     public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
-        boolean needsToken = !method.getFullMethodName().equals(Transport.HEALTH_CHECK.getFullMethodName());
+        if (method.getFullMethodName().equals(Transport.HEALTH_CHECK.getFullMethodName())) {
+            // It needs no token, and may go to a node of another cluster.
+            return next.newCall(method, options);
+        }
         return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
             @Override
             public void start(Listener<R> listener, Metadata headers) {
                 headers.put(AUTHORIZATION, "Bearer " + value);
-                super.start(needsToken ? noticingAcceptance(listener) : listener, headers);
+                super.start(noticingAcceptance(listener), headers);
             }
         };
     }

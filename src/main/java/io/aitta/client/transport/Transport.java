@@ -2,10 +2,9 @@ package io.aitta.client.transport;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Empty;
+import com.google.protobuf.StringValue;
 import io.aitta.client.AittaException;
 import io.aitta.client.Endpoint;
-import io.aitta.proto.v1.AdminGrpc;
-import io.aitta.proto.v1.GetTopologyRequest;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -60,10 +59,11 @@ public final class Transport implements AutoCloseable {
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * The standard health check, which needs no token. Only the arrival of a response matters, so it is not decoded.
+     * The standard health check, which gets no token. Its request has one string, the name of a service. Only the
+     * arrival of a response matters, so it is not decoded.
      */
-    static final MethodDescriptor<Empty, Empty> HEALTH_CHECK = MethodDescriptor.newBuilder(
-                    ProtoUtils.marshaller(Empty.getDefaultInstance()),
+    static final MethodDescriptor<StringValue, Empty> HEALTH_CHECK = MethodDescriptor.newBuilder(
+                    ProtoUtils.marshaller(StringValue.getDefaultInstance()),
                     ProtoUtils.marshaller(Empty.getDefaultInstance()))
             .setType(MethodDescriptor.MethodType.UNARY)
             .setFullMethodName("grpc.health.v1.Health/Check")
@@ -128,27 +128,21 @@ public final class Transport implements AutoCloseable {
 
     /** Checks whether a node responds within a second. Does not block, and never fails. */
     public CompletionStage<Boolean> ping(Endpoint node) {
-        return callAlone(node, HEALTH_CHECK, Empty.getDefaultInstance(), PING_TIMEOUT, false)
+        return callAlone(node, HEALTH_CHECK, StringValue.getDefaultInstance(), PING_TIMEOUT, false)
                 .handle((response, failure) -> failure == null || failure instanceof AittaException.Rejected);
     }
 
     /**
-     * Asks a node for the id of its cluster; empty if its name does not resolve, or if it does not respond within two
-     * seconds. Does not block, and
-     * never fails.
+     * Checks, without the token, whether a node of this cluster is at an address. False if the name does not resolve, or
+     * if nothing responds within two seconds. Does not block, and never fails.
      */
-    public CompletionStage<String> clusterIdAt(Endpoint node) {
+    public CompletionStage<Boolean> isInCluster(Endpoint node, String clusterId) {
         // Behind a proxy, the nodes' names often do not resolve. A gRPC channel would keep trying, and log a stack
-        // trace
-        // each time. A lookup can block for long, so it gets a thread of its own.
+        // trace each time. A lookup can block for long, so it gets a thread of its own.
+        var service = StringValue.of("cluster/" + clusterId);
         return CompletableFuture.runAsync(() -> resolve(node), Transport::startLookup)
-                .thenCompose(resolved -> callAlone(
-                        node,
-                        AdminGrpc.getGetTopologyMethod(),
-                        GetTopologyRequest.getDefaultInstance(),
-                        PROBE_TIMEOUT,
-                        false))
-                .handle((topology, failure) -> failure == null ? topology.getClusterId() : "");
+                .thenCompose(resolved -> callAlone(node, HEALTH_CHECK, service, PROBE_TIMEOUT, false))
+                .handle((response, failure) -> failure == null);
     }
 
     private static InetAddress[] resolve(Endpoint node) {

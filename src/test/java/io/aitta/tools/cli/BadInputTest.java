@@ -117,6 +117,8 @@ class BadInputTest {
                 wrong(
                         "delrange --yes",
                         "aitta delrange: say which keys, with --prefix, --tag, --from or --to; 'aitta flush'"),
+                wrong("delrange --prefix a --tag= --yes", "a hash tag cannot be empty"),
+                wrong("export --tag= -", "a hash tag cannot be empty"),
                 wrong("delrange --prefix a", "this would remove keys of table 'default' for good; add --yes"),
                 wrong("-t x flush", "aitta flush: this would remove all keys of table 'x' for good; add --yes"),
                 wrong("count --limit 3", "aitta count: unknown option '--limit'"),

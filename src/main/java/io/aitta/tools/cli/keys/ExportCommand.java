@@ -101,7 +101,11 @@ final class ExportCommand extends CliCommand {
     @Option(names = "--prefix", paramLabel = "P", description = "Only keys that begin with this.")
     private @Nullable String prefix;
 
-    @Option(names = "--tag", paramLabel = "T", description = "Only keys with this hash tag, without its braces.")
+    @Option(
+            names = "--tag",
+            paramLabel = "T",
+            converter = TagConverter.class,
+            description = "Only keys with this hash tag, without its braces.")
     private @Nullable String tag;
 
     @Option(names = "--overwrite", description = "Replace FILE if it exists.")

@@ -285,6 +285,7 @@ final class RangeCommands {
         @Option(
                 names = "--tag",
                 paramLabel = "TAG",
+                converter = TagConverter.class,
                 description =
                         "Keys with this hash tag, without its braces. This reads every key of the tag's partition.")
         private @Nullable String tag;

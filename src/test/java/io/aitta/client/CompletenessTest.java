@@ -1,0 +1,119 @@
+package io.aitta.client;
+
+import static com.google.protobuf.ByteString.copyFromUtf8;
+
+import com.google.protobuf.ByteString;
+import io.aitta.Await;
+import io.aitta.SingleNodeFixture;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.KeyValue;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.ValueType;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The Java client's program for {@link ApiCoverage}. {@code ConformanceIT} runs those of the other clients. */
+@Timeout(120)
+class CompletenessTest extends SingleNodeFixture {
+    private static final ByteString KEY = copyFromUtf8("{t}a");
+    private static final ByteString ONE = copyFromUtf8("1");
+    private static final Duration HOUR = Duration.ofHours(1);
+
+    @Test
+    void theJavaClientSendsEachCallAndField() throws InterruptedException {
+        try (var coverage = new ApiCoverage(aitta.endpoint())) {
+            for (boolean pipelining : List.of(true, false)) {
+                var builder = AittaClient.builder().endpoints(coverage.endpoint());
+                try (var client = builder.deadline(Duration.ofMinutes(1))
+                        .pipelining(pipelining)
+                        .build()) {
+                    var table = client.table("default");
+                    write(table);
+                    read(table.withConsistency(Consistency.eventual(HOUR)));
+                    table.withConsistency(Consistency.SESSION).get(KEY).await();
+                    table.flush().await();
+                    if (!pipelining) {
+                        watchAndLock(table);
+                        manageTables(client);
+                    }
+                }
+            }
+            coverage.assertComplete("Java", ApiCoverage.OMITTED_BY_JAVA);
+        }
+    }
+
+    private static void write(AittaTable table) {
+        var options = SetOptions.DEFAULT.expiringAfter(HOUR).returningPrevious();
+        table.set(KEY, ONE, options.onlyIf(Condition.absent())).await();
+        table.delete(KEY, DeleteOptions.DEFAULT.returningPrevious().onlyIf(Condition.hasVersion(1)))
+                .await();
+        table.withAcknowledgement(Acknowledgement.FAST).append(KEY, ONE).await();
+        table.increment(KEY, 1).await();
+        table.expire(KEY, HOUR).await();
+        table.persist(KEY).await();
+        table.setFields(copyFromUtf8("hash"), Map.of(ONE, ONE), HOUR).await();
+        table.multiSet(List.of(Map.entry(copyFromUtf8("{t}b"), ONE)), HOUR).await();
+        var set = KeyValue.newBuilder().setKey(copyFromUtf8("set"));
+        set.getCollectionBuilder()
+                .setType(ValueType.VALUE_TYPE_SET)
+                .addElementsBuilder()
+                .addItems(ONE);
+        table.multiSetEntries(List.of(set.build())).await();
+        table.multiDelete("set").await();
+        table.deleteRange(KeyRange.ofPrefix("hash")).await();
+        var transaction = Transaction.builder()
+                .when(KEY, Condition.hasValue(ONE))
+                .then(Operation.set(KEY, ONE, HOUR), Operation.append(KEY, ONE), Operation.increment(KEY, 1))
+                .then(Operation.expire(KEY, HOUR), Operation.persist(KEY), Operation.delete("other"))
+                .otherwise(Operation.get(KEY));
+        table.transaction(transaction.build()).await();
+    }
+
+    private static void read(AittaTable table) {
+        table.get(KEY).await();
+        table.exists(KEY).await();
+        table.timeToLive(KEY).await();
+        table.multiGet(List.of(KEY)).await();
+        table.execute("STRLEN", "{t}a").await();
+        var range = KeyRange.ofTag("t").withPrefix(copyFromUtf8("{")).withBounds(KEY, copyFromUtf8("~"));
+        table.count(range).await();
+        var options = ScanOptions.DEFAULT.keysOnly().ordered().relaxed().pageSize(1);
+        table.scan(range, options).forEachRemaining(entry -> {});
+    }
+
+    private static void watchAndLock(AittaTable table) throws InterruptedException {
+        try (var feed = table.watch(WatchTarget.table())) {
+            feed.standing().toCompletableFuture().join();
+            try (var resumed = table.watch(WatchTarget.key(KEY), feed.token())) {
+                resumed.standing().toCompletableFuture().join();
+            }
+        }
+        table.election("lock").leader().await();
+        var mutex = table.mutex("lock").withHolder("ann").withLease(Duration.ofSeconds(5));
+        try (var lease = mutex.tryAcquire(HOUR).orElseThrow()) {
+            // The lease ends at most 4 s from now, until a renewal moves its end.
+            long start = System.nanoTime();
+            Await.until(
+                    "the lease is renewed or lost",
+                    () -> !lease.isHeld()
+                            || lease.remaining()
+                                            .plusNanos(System.nanoTime() - start)
+                                            .toMillis()
+                                    > 4_500);
+        }
+    }
+
+    private static void manageTables(AittaClient client) {
+        client.admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("t")
+                        .setPartitions(1)
+                        .build());
+        client.admin().listTables(ListTablesRequest.getDefaultInstance());
+        client.admin().dropTable(DropTableRequest.newBuilder().setName("t").build());
+    }
+}

@@ -1,6 +1,5 @@
 export { connect } from './client.js';
-export type { Client, TableOptions } from './client.js';
-export type { ConnectOptions } from './connection.js';
+export type { Client, ConnectOptions, CreateTableOptions, TableInfo, TableOptions } from './client.js';
 export * from './errors.js';
 export type { Election, Lease, LockOptions } from './lock.js';
 export type { Table } from './table.js';

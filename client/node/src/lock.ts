@@ -1,10 +1,12 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Locking, type Method } from './api.js';
+import * as check from './checks.js';
 import type { Connection } from './connection.js';
 import { AittaError, ClosedError, LockLostError, LockTimeoutError, UnavailableError } from './errors.js';
-import { bytes, millis, type Message } from './messages.js';
-import type { CallOptions, Compare, Data } from './types.js';
+import type { Claim, RenewRequest } from './generated/aitta/v1/lock.js';
+import type { CallOptions, Compare } from './types.js';
 
 /** Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once. */
 const PROCESS = `${randomBytes(8).toString('hex')}_`;
@@ -30,10 +32,19 @@ export interface LockOptions extends CallOptions {
   holder?: string;
 }
 
+const WAIT_OPTIONS = { signal: check.signal, leaseMs: check.millis, waitMs: check.number };
+const campaignOptions = check.options(WAIT_OPTIONS);
+
+/** @internal */
+export const lockOptions = check.options({ ...WAIT_OPTIONS, holder: check.text });
+
+/** The same in all calls for one lease. */
+type Names = RenewRequest & { claim: Claim };
+
 /** A lock that is held, by the five steps in lock.proto. It keeps the process alive until it is released. */
 export class Lease {
   readonly #connection: Connection;
-  readonly #names: Message;
+  readonly #names: Names;
   readonly #fifth: number;
   readonly #lost = new AbortController();
   #countsFrom = now();
@@ -42,12 +53,13 @@ export class Lease {
   #released?: Promise<void>;
 
   /** @internal */
-  static async acquire(connection: Connection, table: string, name: Data, options: LockOptions): Promise<Lease> {
-    const { leaseMs = 10_000, waitMs, holder, signal } = options;
+  static async acquire(connection: Connection, table: string, key: Buffer, options: ReturnType<typeof lockOptions>): Promise<Lease> {
+    const { leaseMs = 10_000n, waitMs, holder = '', signal } = options;
+    signal?.throwIfAborted();
     const deadline = now() + (waitMs ?? Infinity);
     for (;;) {
-      const claim = { id: PROCESS + randomUUID(), leaseMillis: millis(leaseMs), holder };
-      const lease = new Lease(connection, { table, key: Buffer.from(bytes(name)), claim });
+      const claim = { id: PROCESS + randomUUID(), leaseMillis: leaseMs, holder };
+      const lease = new Lease(connection, { table, key, claim });
       let isAcquired = false;
       try {
         isAcquired = await lease.#acquire(deadline, signal);
@@ -59,10 +71,10 @@ export class Lease {
     }
   }
 
-  private constructor(connection: Connection, names: Message) {
+  private constructor(connection: Connection, names: Names) {
     this.#connection = connection;
     this.#names = names;
-    this.#fifth = names.claim.leaseMillis / 5;
+    this.#fifth = Number(names.claim.leaseMillis) / 5;
     connection.leases.add(this);
   }
 
@@ -108,19 +120,20 @@ export class Lease {
   /** Returns false if the lock was granted, but lost before it could be used. */
   async #acquire(deadline: number, signal?: AbortSignal): Promise<boolean> {
     const endless = deadline === Infinity;
-    const request = () => ({ ...this.#names, waitMillis: endless ? undefined : millis(Math.max(0, deadline - now())) });
+    const request = () => ({ ...this.#names, waitMillis: endless ? undefined : check.millis(Math.max(0, deadline - now()), 'waitMs') });
     let grant;
-    for await (grant of this.#connection.stream('Acquire', request, signal, endless)) {
+    for await (grant of this.#connection.stream(Locking.acquire, request, signal, endless)) {
       if (grant.acquired) break;
     }
     if (!grant?.acquired) throw new LockTimeoutError(`the lock '${this.#names.key}' was not granted in time`);
-    const { key, condition } = grant.ifHeld;
-    this.#ifHeld = condition.version ? { key, version: BigInt(condition.version) } : { key, ...condition };
-    this.#token = BigInt(grant.token);
+    if (!grant.ifHeld) throw new AittaError(`the grant of the lock '${this.#names.key}' has no compare`);
+    const { key, condition: { version, value, exists = true } = {} } = grant.ifHeld;
+    this.#ifHeld = version !== undefined ? { key, version } : value ? { key, value } : { key, exists };
+    this.#token = grant.token;
     if (now() > this.#countsFrom + this.#fifth) {
-      const { response, sent } = await this.#repeat('Renew', now() + this.#connection.timeoutMs, signal);
+      const { response, sent } = await this.#repeat(Locking.renew, now() + this.#connection.timeoutMs, signal);
       if (!response.held) return false;
-      this.#token = BigInt(response.token);
+      this.#token = response.token;
       this.#countsFrom = sent;
     }
     if (this.signal.aborted) throw new ClosedError('the client is closed', 'CLIENT_CLOSED');
@@ -136,7 +149,7 @@ export class Lease {
         await sleep(Math.min(pause, 1000), undefined, { signal: this.signal });
         continue;
       }
-      const { response, sent } = await this.#repeat('Renew', this.#usableUntil(), this.signal);
+      const { response, sent } = await this.#repeat(Locking.renew, this.#usableUntil(), this.signal);
       if (!response.held) this.#lose('it has expired, or its key was changed');
       if (!this.held) return;
       this.#countsFrom = sent;
@@ -145,7 +158,7 @@ export class Lease {
 
   async #sendRelease() {
     try {
-      await this.#repeat('Release', now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
+      await this.#repeat(Locking.release, now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
     } catch (error) {
       // The lease will expire, so the caller has nothing to do about a failed release.
       if (!(error instanceof AittaError)) throw error;
@@ -155,12 +168,12 @@ export class Lease {
   }
 
   /** Attempts are short, because a frozen node must not use up the lease. */
-  async #repeat(method: string, deadline: number, signal?: AbortSignal) {
+  async #repeat<Response extends object>(method: Method<RenewRequest, Response>, deadline: number, signal?: AbortSignal) {
     for (;;) {
       const sent = now();
       try {
         const timeoutMs = Math.ceil(Math.min(this.#fifth, deadline - sent));
-        return { response: await this.#connection.call(method, this.#names, signal, timeoutMs), sent };
+        return { response: await this.#connection.call(method, this.#names, { signal, timeoutMs, purpose: 'locks' }), sent };
       } catch (error) {
         if (!(error instanceof UnavailableError) || now() + 50 >= deadline) throw error;
       }
@@ -173,22 +186,22 @@ export class Lease {
 export class Election {
   readonly #connection: Connection;
   readonly #table: string;
-  readonly #name: Data;
+  readonly #name: Buffer;
 
   /** @internal */
-  constructor(connection: Connection, table: string, name: Data) {
+  constructor(connection: Connection, table: string, name: Buffer) {
     this.#connection = connection;
     this.#table = table;
     this.#name = name;
   }
 
   /** Waits until the caller is the leader. Release the lease to resign. */
-  campaign(value: string, options: Omit<LockOptions, 'holder'> = {}): Promise<Lease> {
-    return Lease.acquire(this.#connection, this.#table, this.#name, { ...options, holder: value });
+  async campaign(value: string, options?: Omit<LockOptions, 'holder'>): Promise<Lease> {
+    return Lease.acquire(this.#connection, this.#table, this.#name, { ...campaignOptions(options), holder: check.text(value, "the leader's value") });
   }
 
   /** The leader's value; null if there is no leader. A leader that has crashed is reported for a while. */
-  async leader(options: CallOptions = {}): Promise<string | null> {
+  async leader(options?: CallOptions): Promise<string | null> {
     const leaders = this.observe(options);
     const { value } = await leaders.next();
     await leaders.return();
@@ -196,10 +209,11 @@ export class Election {
   }
 
   /** The current `leader`, and then each different one. A leader with a very short term may be left out. */
-  async *observe({ signal }: CallOptions = {}): AsyncGenerator<string | null, void> {
-    const request = () => ({ table: this.#table, key: bytes(this.#name) });
+  async *observe(options?: CallOptions): AsyncGenerator<string | null, void> {
+    const { signal } = check.callOptions(options);
+    const request = () => ({ table: this.#table, key: this.#name });
     let leader: string | null | undefined;
-    for await (const { claim } of this.#connection.stream('Observe', request, signal, true)) {
+    for await (const { claim } of this.#connection.stream(Locking.observe, request, signal, true)) {
       const current: string | null = claim ? claim.holder : null;
       if (current !== leader) yield (leader = current);
     }

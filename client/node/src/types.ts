@@ -18,6 +18,30 @@ export interface TtlOption {
   ttlMs?: number;
 }
 
+export interface DeleteOptions extends WriteOptions {
+  onlyIf?: Condition;
+  /** Whether the result has the key's `previous` value, also if the condition did not hold. */
+  returnPrevious?: boolean;
+}
+
+export interface SetOptions extends DeleteOptions, TtlOption {}
+
+export interface SetResult {
+  /** Whether the condition held. */
+  applied: boolean;
+  /** The key's version. 0 if it has no value. */
+  version: bigint;
+  /** Only with `returnPrevious`. Null if the key was missing. */
+  previous?: Value | null;
+}
+
+export interface DeleteResult extends Required<SetResult> {
+  existed: boolean;
+}
+
+/** 'session' reads see all that this client has written or read before. See docs/concepts/consistency.md. */
+export type Consistency = 'strong' | 'session' | 'eventual';
+
 export interface Value {
   value: Buffer;
   /** Grows with every write of the key. */
@@ -30,17 +54,55 @@ export interface Entry extends Value {
   key: Buffer;
   /** A ValueType of kv.proto, such as 'string' or 'sorted_set'. The value of a collection is empty. */
   type: string;
+  /**
+   * The number of elements of a collection. For a string it is 0, unless a bit command or SETRANGE has made the string too large
+   * for a scan: `value` is then empty, and this is the length. Read such a string with GETRANGE.
+   */
+  fields: number;
 }
 
 /** A key must match all of `prefix`, `tag`, `start` (inclusive) and `end` (exclusive). */
-export interface ScanOptions extends CallOptions {
+export interface KeyRange {
   prefix?: Data;
   tag?: Data;
   start?: Data;
   end?: Data;
+}
+
+interface RangeReadOptions extends KeyRange, CallOptions {
   ordered?: boolean;
   keysOnly?: boolean;
+  /**
+   * Continues in a newer snapshot if the scan's own is lost: after 30 s without a request for a page, or with its node. Keys that
+   * exist throughout are still returned once. Without this option, the scan is rejected with SCAN_EXPIRED.
+   */
+  relaxed?: boolean;
   limit?: number;
+}
+
+export interface ScanOptions extends RangeReadOptions {
+  /** The most entries that one request reads. */
+  pageSize?: number;
+}
+
+export interface ScanPageOptions extends RangeReadOptions {
+  /** The cursor of the previous page, which had the same range and order. */
+  cursor?: Uint8Array;
+}
+
+export interface ScanPage {
+  /** May be empty although more pages follow. */
+  entries: Entry[];
+  /** Absent in the last page. */
+  cursor?: Buffer;
+}
+
+export interface KeyCount {
+  keys: number;
+  /** Of keys and values, before compression. */
+  bytes: number;
+  /** False: the numbers are estimates. */
+  exact: boolean;
 }
 
 export type Condition = { exists: boolean } | { version: bigint } | { value: Data };
@@ -65,9 +127,14 @@ export interface Transaction {
 export interface TransactionResult {
   /** Whether all compares held. */
   succeeded: boolean;
+  /** The version of all keys that were written. 0 if there are none. */
+  version: bigint;
   /** For each executed operation. `value` is that of a get, `number` of an increment, and `length` of an append. */
   results: (Value & { existed: boolean; number: bigint; length: number })[];
 }
 
-/** The types of RESP3. An integer is a bigint only if a number cannot hold it. A map's keys are decoded as UTF-8. */
-export type RedisReply = null | boolean | number | bigint | string | Buffer | RedisError | RedisReply[] | Map<string, RedisReply>;
+/**
+ * The types of RESP3. An integer is a bigint only if a number cannot hold it. A status, and a map's key, is a string if it is
+ * valid UTF-8, and otherwise a Buffer.
+ */
+export type RedisReply = null | boolean | number | bigint | string | Buffer | RedisError | RedisReply[] | Map<RedisReply, RedisReply>;

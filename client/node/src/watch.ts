@@ -1,5 +1,10 @@
+import { Kv } from './api.js';
+import * as check from './checks.js';
 import type { Connection } from './connection.js';
-import { bytes, enumName, type Message } from './messages.js';
+import { ClosedError } from './errors.js';
+import { Event_Kind, ValueType, type Event, type WatchResponse } from './generated/aitta/v1/kv.js';
+import { MAX_TIMER_MS } from './lifetime.js';
+import { enumName } from './results.js';
 import type { CallOptions, Data } from './types.js';
 
 export interface WatchOptions extends CallOptions {
@@ -16,6 +21,7 @@ export interface WatchEvent {
   value: Buffer;
   version: bigint;
   timestamp: Date;
+  /** At most the last Date, in the year 275760. */
   expiresAt?: Date;
   /** For 'range_deleted'. The range begins at `key`. */
   range?: { to: Buffer; firstSlot: number; lastSlot: number };
@@ -25,23 +31,42 @@ export interface WatchEvent {
   patch?: { length: number; parts: { offset: number; data: Buffer }[] };
 }
 
-/** Changes, for one `for await` loop, whose end closes the watch. It resumes after a lost node, and has each change once, in order per key. */
+const watchOptions = check.options({ signal: check.signal, key: check.copiedBytes, prefix: check.copiedBytes, token: check.opaque });
+
+/** The range of a Date ends here. */
+const MAX_DATE_MS = 8.64e15;
+
+/**
+ * Changes, for one reader: calls of `poll`, or a `for await` loop, whose end closes the watch. It resumes after a lost node, and
+ * has each change once, in order per key.
+ */
 export class Watch {
-  #token: Uint8Array;
-  readonly #responses: AsyncGenerator<Message, void>;
+  readonly #connection: Connection;
+  readonly #responses: AsyncGenerator<WatchResponse, void>;
   readonly #duplicates = new Duplicates();
   readonly #cancel = new AbortController();
+  readonly #stopListening: () => void;
+  #token: Buffer;
+  /** The last response's events that were not returned yet, the next one last. */
+  #unread: Event[] = [];
+  /** The last response's token. It becomes the watch's when the reader returns for more, and so has handled those events. */
+  #nextToken?: Buffer;
+  /** Fills `#unread`. It outlasts a poll that times out or is cancelled. */
+  #reading?: Promise<void>;
+  /** The polls that wait for `#reading`. Unlike a race with that promise, one that ends leaves nothing behind. */
+  readonly #waiters = new Set<() => void>();
   #isClosed = false;
-  #stopListening = () => {};
 
   /** @internal */
-  static async open(connection: Connection, table: string, options: WatchOptions): Promise<Watch> {
-    if (options.key !== undefined && options.prefix !== undefined) throw new TypeError('watch either a key or a prefix');
-    options.signal?.throwIfAborted();
-    const watch = new Watch(connection, table, options);
+  static async open(connection: Connection, table: string, options: unknown): Promise<Watch> {
+    const checked = watchOptions(options);
+    if (checked.key !== undefined && checked.prefix !== undefined) throw new TypeError('watch either a key or a prefix');
+    checked.signal?.throwIfAborted();
+    const watch = new Watch(connection, table, checked);
     try {
       // The first response has no events.
-      watch.#advance((await watch.#responses.next()).value);
+      await watch.#readResponse();
+      watch.#advance();
     } catch (error) {
       watch.close();
       throw error;
@@ -49,33 +74,47 @@ export class Watch {
     return watch;
   }
 
-  private constructor(connection: Connection, table: string, { key, prefix, token, signal }: WatchOptions) {
+  private constructor(connection: Connection, table: string, { key, prefix, token, signal }: ReturnType<typeof watchOptions>) {
+    this.#connection = connection;
     this.#token = token ?? Buffer.alloc(0);
-    const what = key === undefined ? { prefix: bytes(prefix ?? '') } : { key: bytes(key) };
+    const what = key === undefined ? { prefix: prefix ?? Buffer.alloc(0) } : { key };
     const resume = () => {
       this.#duplicates.beginStream();
       return { table, ...what, token: this.#token };
     };
-    this.#responses = connection.stream('Watch', resume, this.#cancel.signal, true);
-    const abort = () => this.#cancel.abort(signal?.reason);
+    this.#responses = connection.stream(Kv.watch, resume, this.#cancel.signal, true);
+    const abort = () => this.#end(signal?.reason);
     signal?.addEventListener('abort', abort);
     this.#stopListening = () => signal?.removeEventListener('abort', abort);
   }
 
-  /** The position after the changes that the loop has handled. A new watch that begins there may repeat a few of them. */
+  /** The position after the changes that the reader has handled. A new watch that begins there may repeat a few of them. */
   get token(): Uint8Array {
     return this.#token;
   }
 
+  /**
+   * The next change, or null if there is none within `timeoutMs`, which may be Infinity. After a timeout, and after this call's
+   * `signal` has cancelled it, the watch stays open and has lost nothing.
+   */
+  async poll(timeoutMs: number, options?: CallOptions): Promise<WatchEvent | null> {
+    const deadline = performance.now() + check.number(timeoutMs, 'timeoutMs');
+    const { signal } = check.callOptions(options);
+    for (let isFirst = true; ; isFirst = false) {
+      signal?.throwIfAborted();
+      this.#connection.lifetime.throwIfAborted(this.#cancel.signal);
+      const event = this.#unread.pop();
+      if (event) return watchEvent(event);
+      const remainingMs = deadline - performance.now();
+      if (remainingMs <= 0 && !isFirst) return null;
+      this.#reading ??= this.#readEvents();
+      await this.#connection.lifetime.until<void>(signal, (done) => this.#wait(remainingMs, done));
+    }
+  }
+
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent, void> {
     try {
-      for await (const response of this.#responses) {
-        for (const event of response.events) {
-          this.#cancel.signal.throwIfAborted();
-          if (this.#duplicates.admit(event)) yield watchEvent(event);
-        }
-        this.#advance(response);
-      }
+      for (let event; (event = await this.poll(Infinity)); ) yield event;
     } catch (error) {
       if (!this.#isClosed) throw error;
     } finally {
@@ -83,20 +122,58 @@ export class Watch {
     }
   }
 
-  /** Ends the loop without an error. */
+  /** Ends the loop without an error, and a `poll` with ClosedError. */
   close(): void {
     this.#isClosed = true;
-    this.#stopListening();
-    this.#cancel.abort();
-    void this.#responses.return();
+    this.#end(new ClosedError('the watch is closed'));
   }
 
   [Symbol.dispose](): void {
     this.close();
   }
 
-  #advance({ token }: Message) {
-    if (token.length > 0) this.#token = token;
+  /** Every later poll throws the first reason. */
+  #end(reason: unknown): void {
+    this.#stopListening();
+    this.#cancel.abort(reason);
+    void this.#responses.return();
+  }
+
+  /** Calls `done` when `#reading` ends or the time is over. Returns a function that stops waiting. */
+  #wait(ms: number, done: () => void): () => void {
+    const stop = () => {
+      clearTimeout(timer);
+      this.#waiters.delete(wake);
+    };
+    const wake = () => (stop(), done());
+    const timer = ms === Infinity ? undefined : setTimeout(wake, Math.max(0, Math.min(ms, MAX_TIMER_MS)));
+    this.#waiters.add(wake);
+    return stop;
+  }
+
+  /** Reads until there are events, or the watch ends. */
+  async #readEvents(): Promise<void> {
+    try {
+      do this.#advance();
+      while (!(await this.#readResponse()));
+    } catch (error) {
+      this.#end(error);
+    }
+    this.#reading = undefined;
+    this.#waiters.forEach((wake) => wake());
+  }
+
+  /** Returns whether the response has new events. */
+  async #readResponse(): Promise<boolean> {
+    const { value: response } = await this.#responses.next();
+    if (!response) throw new ClosedError('the watch is closed');
+    this.#unread = response.events.filter((event) => this.#duplicates.admit(event)).reverse();
+    if (response.token.length > 0) this.#nextToken = response.token;
+    return this.#unread.length > 0;
+  }
+
+  #advance(): void {
+    this.#token = this.#nextToken ?? this.#token;
   }
 }
 
@@ -113,8 +190,8 @@ export class Duplicates {
   }
 
   /** Records the event, and returns whether it is new. */
-  admit(event: Message): boolean {
-    const index = BigInt(event.index);
+  admit(event: Event): boolean {
+    const { index } = event;
     let last = this.#last.get(event.partition);
     if (!last || index > last.index) this.#last.set(event.partition, (last = { index, delivered: new Map(), received: new Map() }));
     if (index < last.index) return false;
@@ -127,15 +204,15 @@ export class Duplicates {
   }
 }
 
-function watchEvent(event: Message): WatchEvent {
-  const kind = enumName(event.kind, 'KIND_') as WatchEvent['kind'];
+function watchEvent(event: Event): WatchEvent {
+  const kind = enumName(Event_Kind, event.kind) as WatchEvent['kind'];
   const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields } = event;
-  const result: WatchEvent = { kind, key, value, version: BigInt(event.version), timestamp: new Date(Number(event.timestampMillis)) };
-  if (event.expiresAtMillis) result.expiresAt = new Date(Number(event.expiresAtMillis));
+  const result: WatchEvent = { kind, key, value, version: event.version, timestamp: new Date(Number(event.timestampMillis)) };
+  if (event.expiresAtMillis !== undefined) result.expiresAt = new Date(Math.min(Number(event.expiresAtMillis), MAX_DATE_MS));
   if (kind === 'range_deleted') result.range = { to, firstSlot, lastSlot };
-  if (kind === 'fields_changed') result.collection = { type: enumName(event.type, 'VALUE_TYPE_'), command, fields, hasMoreFields };
+  if (kind === 'fields_changed') result.collection = { type: enumName(ValueType, event.type), command, fields, hasMoreFields };
   if (kind === 'patched') {
-    result.patch = { length: Number(event.length), parts: event.patches.map(({ offset, data }: Message) => ({ offset: Number(offset), data })) };
+    result.patch = { length: Number(event.length), parts: event.patches.map(({ offset, data }) => ({ offset: Number(offset), data })) };
   }
   return result;
 }

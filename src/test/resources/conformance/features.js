@@ -3,7 +3,9 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { after, beforeEach, test } from 'node:test';
+import tls from 'node:tls';
 import * as aitta from 'aitta-client';
 import { Duplicates } from './node_modules/aitta-client/dist/watch.js';
 
@@ -92,6 +94,40 @@ test('scans of several pages', async () => {
   deepEqual(await keysOf(table.scan({ start: 's15', end: 't', ordered: true, limit: 50 })), keys.slice(5, 55));
 });
 
+test('previous values', async () => {
+  const { version, previous } = await table.set('k', 'first', { returnPrevious: true });
+  equal(previous, null);
+  const first = { value: Buffer.from('first'), version };
+  deepEqual(await table.set('k', 'second', { returnPrevious: true, onlyIf: { exists: false } }), { applied: false, version, previous: first });
+  deepEqual(await table.delete('k', { returnPrevious: true }), { applied: true, existed: true, version: 0n, previous: first });
+});
+
+test('ranges, pages and hashes', async () => {
+  await table.multiSet(['{r}1', '{r}2', '{r}3', 'other'].map((key) => [key, 'v']));
+  const version = await table.setFields('{r}4', new Map([['f', 'v'], ['g', '']]));
+  deepEqual([await table.timeToLive('{r}4'), await table.timeToLive('missing')], [{ version }, null]);
+  const page = await table.scanPage({ prefix: '{r}', ordered: true, limit: 3 });
+  const { entries } = await client.table().scanPage({ prefix: '{r}', ordered: true, cursor: page.cursor });
+  deepEqual([await keysOf(page.entries), entries[0].type, entries[0].fields], [['{r}1', '{r}2', '{r}3'], 'hash', 2]);
+  deepEqual(await keysOf(table.scan({ prefix: '{r}', ordered: true, pageSize: 2, limit: 3 })), ['{r}1', '{r}2', '{r}3']);
+  await table.deleteRange({ prefix: '{r}', start: '{r}2' });
+  const { keys, exact } = await table.count({ tag: 'r' });
+  deepEqual([keys, exact], [1, true]);
+  await table.flush();
+  deepEqual(await table.scanPage({ prefix: '{r}' }), { entries: [] });
+});
+
+test('a table of its own, with session reads', async () => {
+  const own = await client.createTable('node-own', { partitions: 2, replicas: 1, defaultTtlMs: 600_000, defaultConsistency: 'session' });
+  await rejects(client.createTable('node-own'), { name: 'RejectedError', reason: 'TABLE_EXISTS' });
+  await own.set('k', 'v');
+  ok((await own.get('k')).ttlMs > 0);
+  deepEqual((await client.listTables()).find(({ name }) => name === 'node-own'), { name: 'node-own', partitions: 2, replicas: 1 });
+  await client.dropTable('node-own');
+  await rejects(client.dropTable('node-own'), aitta.NotFoundError);
+  ok((await client.clusterTime()) > new Date('2020-01-01'));
+});
+
 test('Redis commands', async () => {
   equal(await table.execute(['HSET', 'h', 'f', 1]), 1);
   deepEqual(await table.execute(['HGETALL', 'h']), new Map([['f', Buffer.from('1')]]));
@@ -107,6 +143,23 @@ test('a watch continues after a token', async () => {
   await table.execute(['HSET', 'wh', 'f', 'v']);
   const { collection } = await first(await table.watch({ prefix: 'w', token: watch.token }), ({ kind }) => kind === 'fields_changed');
   deepEqual([collection.type, collection.command, String(collection.fields[0].value)], ['hash', 'hset', 'v']);
+});
+
+test('a poll that times out or is cancelled loses no change and no progress', { timeout: 120_000 }, async () => {
+  const watch = await table.watch({ key: 'polled' });
+  const start = watch.token;
+  equal(await watch.poll(0), null);
+  await rejects(watch.poll(Infinity, { signal: AbortSignal.timeout(1) }), { name: 'TimeoutError' });
+  for (const value of ['1', '2']) await table.set('polled', value);
+  const values = [];
+  while (values.length < 2 || Buffer.compare(watch.token, start) === 0) {
+    const change = await watch.poll(1);
+    if (change) values.push(String(change.value));
+  }
+  deepEqual(values, ['1', '2']);
+  const ended = rejects(watch.poll(Infinity), aitta.ClosedError);
+  watch.close();
+  await ended;
 });
 
 test('a stream that breaks within a log entry loses and repeats nothing', () => {
@@ -171,6 +224,14 @@ test('a token without TLS stays on loopback', async () => {
   for (const host of ['192.0.2.1', '127.0.0.1.invalid', '[2001:db8::1]']) await rejects(aitta.connect([NODE, `${host}:7400`], { token: () => 'secret' }), /without TLS/);
   await (await aitta.connect([NODE, DEAD, '[::1]:7400'], { token: 'secret' })).close();
   await (await aitta.connect('192.0.2.1:7400', { token: 'secret', allowPlaintextCredentials: true })).close();
+});
+
+test('TLS to an IP address sends no server name that Node.js 26 rejects', async (t) => {
+  const tlsConnect = t.mock.method(tls, 'connect');
+  const other = await aitta.connect(`127.0.0.1:${process.env.PORT}`, SECURE);
+  t.after(() => other.close());
+  equal(await other.table().get('k'), null);
+  deepEqual([...new Set(tlsConnect.mock.calls.map(({ arguments: [{ servername }] }) => isIP(servername)))], [0]);
 });
 
 test('errors', async (t) => {

@@ -1,0 +1,64 @@
+import { randomUUID } from 'node:crypto';
+import type { Method } from './api.js';
+import type { CallSettings, Connection } from './connection.js';
+import { ReadConsistency, type ResponseHeader } from './generated/aitta/v1/kv.js';
+import type { Positions } from './positions.js';
+import type { CallOptions, WriteOptions } from './types.js';
+
+export interface Reading {
+  consistency?: ReadConsistency;
+  maxStalenessMillis?: bigint;
+}
+
+interface TableResponse {
+  header?: ResponseHeader;
+}
+
+/** Sends the calls of one table: it adds the table's name, the consistency and the header. `key` only chooses the node. */
+export class TableScope {
+  readonly #positions: Positions;
+  readonly #reading: Reading;
+
+  constructor(readonly connection: Connection, readonly table: string, positions: Positions, reading: Reading) {
+    this.#positions = positions;
+    this.#reading = reading;
+  }
+
+  read<Request, Response extends TableResponse>(
+    method: Method<Request, Response>,
+    key: Buffer | undefined,
+    request: NoInfer<Request>,
+    { signal }: CallOptions,
+  ): Promise<Response> {
+    return this.#call(method, key, request, true, { signal });
+  }
+
+  /** @param mayRead for Execute, of which only the node knows whether it reads or writes */
+  write<Request, Response extends TableResponse>(
+    method: Method<Request, Response>,
+    key: Buffer | undefined,
+    request: NoInfer<Request>,
+    { signal, requestId }: WriteOptions,
+    mayRead = false,
+  ): Promise<Response> {
+    return this.#call(method, key, request, mayRead, { signal, requestId: requestId ?? randomUUID(), isRepeated: requestId !== undefined });
+  }
+
+  async #call<Request, Response extends TableResponse>(
+    method: Method<Request, Response>,
+    key: Buffer | undefined,
+    request: NoInfer<Request>,
+    reads: boolean,
+    settings: CallSettings,
+  ): Promise<Response> {
+    const level = reads ? (this.#reading.consistency ?? this.connection.routes.defaultConsistency(this.table)) : ReadConsistency.STRONG;
+    // A default that is not known yet may be SESSION.
+    const seen = level === ReadConsistency.SESSION || level === undefined ? this.#positions.all(this.connection.routes.clusterId) : undefined;
+    // Any replica serves a weaker read, and the primary may be far away.
+    if (key && level === ReadConsistency.STRONG) settings.place = [this.table, key];
+    const whole = Object.assign({ table: this.table, header: { requestId: settings.requestId, seen } }, reads && this.#reading, request);
+    const response = await this.connection.call(method, whole, settings);
+    this.#positions.learn(this.connection.routes.clusterId, response.header?.positions ?? []);
+    return response;
+  }
+}

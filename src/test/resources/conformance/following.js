@@ -1,0 +1,202 @@
+// How the Node.js package finds and chooses nodes. The nodes are mocks on loopback, so that a test can move, replace and break them
+// at once. routing.json is beside this file.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as grpc from '@grpc/grpc-js';
+import { connect, OutcomeUnknownError } from 'aitta-client';
+import { AdminDefinition, NodeState, Role } from './node_modules/aitta-client/dist/generated/aitta/v1/admin.js';
+import { KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
+import { slotOf } from './node_modules/aitta-client/dist/routes.js';
+
+const VECTORS = JSON.parse(readFileSync(new URL('routing.json', import.meta.url), 'utf8'));
+const LIMIT = { timeout: 120_000 };
+
+/** The addresses of names. No other name resolves. */
+const hosts = new Map();
+dns.promises.lookup = async (name) => {
+  if (!hosts.has(name)) throw new Error(`${name} is unknown`);
+  return [{ address: hosts.get(name), family: 4 }];
+};
+
+/** A node whose `handlers` respond, and that records the `requests` and `tokens` that it gets. */
+async function startNode(t, cluster, at = '127.0.0.1:0') {
+  const server = new grpc.Server();
+  const node = { requests: [], tokens: new Set(), probes: 0, stop: () => server.forceShutdown() };
+  node.handlers = { getTopology: () => cluster, listNodes: () => cluster };
+  const serve = (path, decode, respond) => {
+    const handle = ({ request, metadata }, done) => {
+      metadata.get('authorization').forEach((token) => node.tokens.add(token));
+      Promise.resolve(request).then(respond).then((response) => done(null, Buffer.from(response)), done);
+    };
+    server.register(path, handle, (bytes) => bytes, decode, 'unary');
+  };
+  for (const { fullName, methods } of [KvDefinition, AdminDefinition]) {
+    for (const [key, { name, requestType, responseType }] of Object.entries(methods)) {
+      serve(`/${fullName}/${name}`, requestType.decode, (request) => {
+        node.requests.push({ method: key, ...request });
+        const response = { header: { epoch: cluster.epoch }, value: Buffer.from(node.address), found: true, ...node.handlers[key]?.(request) };
+        return responseType.encode(responseType.fromPartial(response)).finish();
+      });
+    }
+  }
+  serve('/grpc.health.v1.Health/Check', (bytes) => String(bytes.subarray(2)), (service) => {
+    node.probes++;
+    return service === `cluster/${cluster.clusterId}` ? [] : fail(grpc.status.NOT_FOUND);
+  });
+  const port = await new Promise((resolve, reject) => server.bindAsync(at, grpc.ServerCredentials.createInsecure(), (error, bound) => (error ? reject(error) : resolve(bound))));
+  t.after(node.stop);
+  return Object.assign(node, { port, address: at.replace(/\d+$/, port) });
+}
+
+function fail(code) {
+  throw Object.assign(new Error('the mock fails'), { code });
+}
+
+const newCluster = (clusterId = 'ours') => ({ clusterId, epoch: 1, nodes: [] });
+
+function advertise(cluster, ...nodes) {
+  cluster.epoch++;
+  cluster.nodes = nodes.map(({ address }) => ({ id: address, grpcEndpoint: address, state: NodeState.UP }));
+}
+
+async function clientOf(t, endpoints, options) {
+  const client = await connect(endpoints, { timeoutMs: 60_000, ...options });
+  t.after(() => client.close());
+  return client;
+}
+
+/** A mock's value is its address. */
+const servedBy = async (table) => String((await table.get('k')).value);
+const requestsOf = (node, wanted) => node.requests.filter(({ method }) => method === wanted);
+
+async function until(t, condition) {
+  while (!(await condition())) await sleep(20, undefined, { signal: t.signal });
+}
+
+describe('a client', { concurrency: true }, () => {
+  it('follows the cluster when all nodes are replaced', LIMIT, async (t) => {
+    const cluster = newCluster();
+    let node = await startNode(t, cluster);
+    advertise(cluster, node);
+    const table = (await clientOf(t, node.address)).table();
+    for (let i = 0; i < 2; i++) {
+      const next = await startNode(t, cluster);
+      advertise(cluster, node, next);
+      await until(t, async () => (await servedBy(table)) && next.probes > 0);
+      node.stop();
+      advertise(cluster, (node = next));
+      equal(await servedBy(table), next.address);
+    }
+  });
+
+  it('resolves the names of a list again', LIMIT, async (t) => {
+    const old = await startNode(t, newCluster());
+    const moved = await startNode(t, newCluster(), `127.0.0.2:${old.port}`);
+    hosts.set('moving.test', '127.0.0.1');
+    const table = (await clientOf(t, `missing.test:${old.port},moving.test:${old.port}`)).table();
+    equal(await servedBy(table), old.address);
+    hosts.set('moving.test', '127.0.0.2');
+    old.stop();
+    equal(await servedBy(table), moved.address);
+  });
+
+  it('stays with a tunnel, and sends no token to another cluster at an advertised address', LIMIT, async (t) => {
+    const cluster = newCluster();
+    const [tunnel, stranger] = [await startNode(t, cluster), await startNode(t, newCluster('theirs'))];
+    advertise(cluster, stranger);
+    Object.assign(cluster, {
+      tables: [{ name: 'default', options: { defaultReadConsistency: ReadConsistency.STRONG } }],
+      partitions: [{ table: 'default', lastSlot: 16_383, replicas: [{ node: stranger.address, role: Role.PRIMARY }] }],
+    });
+    const table = (await clientOf(t, tunnel.address, { token: 'secret' })).table();
+    await until(t, async () => (await servedBy(table)) && stranger.probes > 1);
+    deepEqual([[...tunnel.tokens], [...stranger.tokens], stranger.requests], [['Bearer secret'], [], []]);
+  });
+
+  it('computes the slots of the test vectors', () => {
+    for (const { key, hex, slot } of VECTORS.slots) equal(slotOf(hex ? Buffer.from(hex, 'hex') : Buffer.from(key)), slot, key ?? hex);
+  });
+
+  for (const route of VECTORS.routes) {
+    it(`routes the test vector: ${route.case}`, LIMIT, async (t) => {
+      const cluster = {};
+      const isBehindProxy = route.given.startsWith('proxy');
+      const mocks = new Map();
+      let text = JSON.stringify(VECTORS.topology);
+      for (const name of new Set([route.given, ...text.match(/[\w.]+\.test:\d+/g)])) {
+        mocks.set(name, await startNode(t, isBehindProxy && name !== route.given ? newCluster('theirs') : cluster));
+        text = text.replaceAll(name, mocks.get(name).address);
+      }
+      const constants = { state: NodeState, role: Role };
+      Object.assign(cluster, JSON.parse(text, (key, value) => constants[key]?.[value.replace(/^(NODE_STATE|ROLE)_/, '')] ?? value));
+      const table = (await clientOf(t, mocks.get(route.given).address)).table(route.table);
+      const writes = () => route.oneOf.flatMap((name) => requestsOf(mocks.get(name), 'set')).length;
+      // The routes are in use once a node is probed, but a node only once it is connected.
+      await until(t, async () => (await table.exists('k')) && [...mocks.values()].some(({ probes }) => probes > 0));
+      await until(t, async () => {
+        const before = writes();
+        for (let i = 0; i < 6; i++) await table.set(route.key, '');
+        return writes() - before === 6;
+      });
+    });
+  }
+
+  it('retries a write on another node with the same id, and then takes no rejection for the outcome', LIMIT, async (t) => {
+    const nodes = [await startNode(t, newCluster()), await startNode(t, newCluster())];
+    const table = (await clientOf(t, nodes.map(({ address }) => address))).table();
+    await until(t, async () => (await servedBy(table)) !== (await servedBy(table)));
+    const codes = [grpc.status.UNAVAILABLE, grpc.status.PERMISSION_DENIED];
+    nodes.forEach(({ handlers }) => (handlers.increment = () => fail(codes.shift())));
+    const error = await table.increment('n').catch((thrown) => thrown);
+    ok(error instanceof OutcomeUnknownError);
+    deepEqual(nodes.map((node) => requestsOf(node, 'increment').map(({ header }) => header.requestId)), [[error.requestId], [error.requestId]]);
+  });
+
+  it('does not repeat the drop of a table that may have happened', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.dropTable = () => fail(grpc.status.UNAVAILABLE);
+    await rejects((await clientOf(t, node.address)).dropTable('t'), OutcomeUnknownError);
+    equal(requestsOf(node, 'dropTable').length, 1);
+  });
+
+  it('lets a scan leave its snapshot only if it is relaxed', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.scanPage = ({ cursor, relaxed }) =>
+      cursor.length === 0 ? { cursor: Buffer.of(1) } : relaxed ? { entries: [{}] } : fail(grpc.status.FAILED_PRECONDITION);
+    const table = (await clientOf(t, node.address)).table();
+    await rejects(table.scan().next(), { name: 'RejectedError' });
+    equal((await table.scan({ relaxed: true }).next()).done, false);
+  });
+
+  it('sends the newest positions of the newest table in a session read', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    const client = await clientOf(t, node.address);
+    const seen = [[0, 9n, 1n], [1, 5n, 2n], [1, 4n, 2n], [2, 3n, 2n], [0, 10n, 1n]].map(([partition, index, tableEpoch]) => ({ partition, index, tableEpoch }));
+    for (const position of seen) {
+      node.handlers.set = () => ({ header: { positions: [position] } });
+      await client.table().set('k', '');
+    }
+    for (const consistency of ['session', undefined, 'eventual']) await client.table('default', { consistency }).get('k');
+    deepEqual(requestsOf(node, 'get').map(({ header }) => header.seen), [[seen[1], seen[3]], [seen[1], seen[3]], []]);
+  });
+});
+
+describe('with a proxy in the environment, a client', () => {
+  it('asks it for each host of a list that is not in no_proxy', LIMIT, async (t) => {
+    const asked = new Set();
+    const proxy = createServer().on('connect', ({ url }, socket) => (asked.add(url), socket.end('HTTP/1.1 403 Forbidden\r\n\r\n')));
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => proxy.close());
+    Object.assign(process.env, { grpc_proxy: `http://127.0.0.1:${proxy.address().port}`, no_grpc_proxy: '', no_proxy: '127.0.0.1' });
+    const node = await startNode(t, newCluster());
+    const table = (await clientOf(t, `remote.test:7400,${node.address}`)).table();
+    equal(await servedBy(table), node.address);
+    await until(t, () => asked.size > 0);
+    deepEqual([...asked], ['remote.test:7400']);
+  });
+});

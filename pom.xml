@@ -395,15 +395,14 @@
           <execution><goals><goal>generate</goal></goals></execution>
           <execution>
             <!--
-              The comments of the API, for ApiReferenceTest, and the Python messages, for client/build. This is a separate execution
-              because the plugin is not incremental if it writes descriptors, and all Java code would be generated and compiled again.
+              The comments of the API, for ApiReferenceTest, and the types of the Python messages, for tools/lint. This is a separate
+              execution because the plugin is not incremental if it writes descriptors, and all Java code would be generated and compiled again.
             -->
             <id>api-comments</id>
             <phase>generate-test-resources</phase>
             <goals><goal>generate</goal></goals>
             <configuration>
               <javaEnabled>false</javaEnabled>
-              <pythonEnabled>true</pythonEnabled>
               <pythonStubsEnabled>true</pythonStubsEnabled>
               <outputDirectory>${project.build.directory}/python-messages</outputDirectory>
               <binaryMavenPlugins combine.self="override"/>

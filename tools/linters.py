@@ -180,6 +180,10 @@ def javascript(paths: Sequence[str]) -> Iterator[Finding]:
         shutil.copy(ROOT / package / "package.json", TREE / package)
         if ROOT / package != CONFIG:
             (TREE / package / "node_modules").symlink_to(node_modules(ROOT / package, WORK / "packages" / package))
+        if (ROOT / package / "generate.mjs").exists():
+            shutil.copytree(ROOT / "src/main/proto", TREE / "src/main/proto", dirs_exist_ok=True)
+            if (done := execute(["node", "generate.mjs"], TREE / package)).returncode != 0:
+                raise Failure(f"{package}/generate.mjs has failed:\n{done.stdout}")
     for in_browser, files in grouped(sources, lambda path: path.startswith(BROWSER)).items():
         platform = (["--module", "ES2022", "--moduleResolution", "bundler", "--lib", "ES2023,DOM,DOM.Iterable", "--typeRoots", "none"]
                     if in_browser else ["--module", "NodeNext", "--lib", "ES2023,ESNext.Disposable", "--types", "node"])

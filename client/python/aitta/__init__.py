@@ -4,7 +4,10 @@ Keys and values are `bytes`, or `str` for UTF-8. Times are in seconds. Results a
 """
 
 from . import ops
-from ._sync import Client, Election, Lease, Table, Watch
+from ._sync.client import Client
+from ._sync.lock import Election, Leaders, Lease
+from ._sync.table import Scan, Table
+from ._sync.watch import Watch
 from .errors import (
     AccessDeniedError,
     AittaError,
@@ -17,6 +20,7 @@ from .errors import (
     RejectedError,
     UnavailableError,
 )
+from .v1.admin_pb2 import TableOptions
 from .v1.kv_pb2 import Condition, Event
 
 __all__ = [
@@ -28,13 +32,16 @@ __all__ = [
     "Condition",
     "Election",
     "Event",
+    "Leaders",
     "Lease",
     "LockTimeoutError",
     "NotFoundError",
     "OutcomeUnknownError",
     "RedisError",
     "RejectedError",
+    "Scan",
     "Table",
+    "TableOptions",
     "UnavailableError",
     "Watch",
     "ops",

@@ -29,7 +29,10 @@ class UnavailableError(AittaError):
 
 
 class OutcomeUnknownError(AittaError):
-    """A write may or may not have happened. To find out, repeat the call with this error's `request_id`."""
+    """A write may or may not have happened. To find out, repeat the call with this error's `request_id`.
+
+    `create_table` and `drop_table` have none: look at `list_tables`.
+    """
 
     request_id: str = ""
 

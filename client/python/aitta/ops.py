@@ -1,6 +1,6 @@
 """The compares and operations of `Table.transaction`."""
 
-from ._core import Data, encode, millis, optional_millis
+from ._arguments import Data, encode, integer, millis, time_to_live
 from .v1.kv_pb2 import Compare, Condition
 from .v1.kv_pb2 import TransactionOperation as Operation
 
@@ -18,7 +18,7 @@ def has_value(key: Data, value: Data) -> Compare:
 
 
 def has_version(key: Data, version: int) -> Compare:
-    return Compare(key=encode(key), condition=Condition(version=version))
+    return Compare(key=encode(key), condition=Condition(version=integer("version", version)))
 
 
 def get(key: Data) -> Operation:
@@ -26,7 +26,7 @@ def get(key: Data) -> Operation:
 
 
 def set(key: Data, value: Data, *, ttl: float | None = None) -> Operation:
-    return Operation(set=Operation.Set(key=encode(key), value=encode(value), time_to_live_millis=optional_millis(ttl)))
+    return Operation(set=Operation.Set(key=encode(key), value=encode(value), time_to_live_millis=time_to_live(ttl)))
 
 
 def delete(key: Data) -> Operation:
@@ -38,11 +38,11 @@ def append(key: Data, value: Data) -> Operation:
 
 
 def increment(key: Data, amount: int = 1) -> Operation:
-    return Operation(increment=Operation.Increment(key=encode(key), amount=amount))
+    return Operation(increment=Operation.Increment(key=encode(key), amount=integer("amount", amount)))
 
 
 def expire(key: Data, ttl: float) -> Operation:
-    return Operation(expire=Operation.Expire(key=encode(key), time_to_live_millis=millis(ttl)))
+    return Operation(expire=Operation.Expire(key=encode(key), time_to_live_millis=millis("ttl", ttl)))
 
 
 def persist(key: Data) -> Operation:

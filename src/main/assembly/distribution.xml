@@ -67,6 +67,13 @@
     <fileSet><directory>docs</directory></fileSet>
     <fileSet><directory>deploy</directory></fileSet>
     <fileSet>
+      <!-- tools/release builds the clients first. Without them, the archive needs nothing but Maven. -->
+      <directory>target/clients</directory>
+      <outputDirectory>clients</outputDirectory>
+      <includes><include>aitta_client-*.whl</include><include>aitta-client-${project.version}*</include></includes>
+      <fileMode>0644</fileMode>
+    </fileSet>
+    <fileSet>
       <directory>src/main/proto</directory>
       <outputDirectory>proto</outputDirectory>
       <includes><include>buf.yaml</include><include>aitta/v1/*</include></includes>

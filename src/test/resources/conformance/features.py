@@ -1,14 +1,17 @@
 """Each feature of the Python package, on a node with TLS and tokens. ConformanceIT sets PORT, CA, CERT, KEY, WRITER and READER."""
 
 import asyncio
+import math
 import os
+import pickle
 import socket
+import time
 import unittest
 
 import aitta
 import aitta.aio
 from aitta import Condition, Event, ops
-from aitta._core import Duplicates
+from aitta._results import Duplicates
 
 NODE = "localhost:" + os.environ["PORT"]
 SECURE = {"tls": os.environ["CA"], "token": os.environ["WRITER"]}
@@ -51,6 +54,75 @@ class Blocking(unittest.TestCase):
         self.assertRaises(TypeError, self.table.execute, "SET", "k", None)
         self.assertRaises(TypeError, self.table.multi_delete, "key")
         self.assertEqual(self.table.get("k").value, b"vw")
+
+    def test_no_argument_falls_into_a_value_that_means_none(self):
+        table, client = self.table, self.client
+        table.set("k", "1", ttl=600)
+        wrong = {
+            "a ttl just below 0": lambda: table.set("k", "2", ttl=-0.0001),
+            "that ttl in a transaction": lambda: ops.set("k", "2", ttl=-0.0001),
+            "False as a ttl": lambda: table.set("k", "2", ttl=False),
+            "an empty condition": lambda: table.delete("k", only_if=Condition(version=None)),
+            "no version": lambda: ops.has_version("k", None),
+            "no amount": lambda: table.increment("k", None),
+            "no amount in a transaction": lambda: ops.increment("k", None),
+            "no compares": lambda: table.transaction(when=None, then=[ops.delete("k")]),
+            "an empty request id": lambda: table.increment("k", request_id=""),
+            "an empty tag": lambda: list(table.scan(tag="")),
+            "an empty end": lambda: table.delete_range(start="a", end=""),
+            "a negative limit": lambda: list(table.scan(limit=-1)),
+            "an empty page": lambda: table.scan(page_size=0),
+            "the cursor of a complete scan": lambda: table.scan(cursor=b""),
+            "0 as a prefix": lambda: table.watch(prefix=0).__enter__(),
+            "no staleness": lambda: client.table(consistency="eventual", max_staleness=0),
+            "an unknown consistency": lambda: client.table(consistency=""),
+            "text as a flag": lambda: aitta.Client(NODE, token="secret", allow_plaintext_credentials="false"),
+            "a URL": lambda: aitta.Client("http://" + NODE),
+            "no time": lambda: aitta.Client(NODE, timeout=0),
+        }
+        for name, call in wrong.items():
+            with self.subTest(name):
+                self.assertRaises((TypeError, ValueError), call)
+        self.assertEqual((table.get("k").value, table.time_to_live("k") <= 600), (b"1", True))
+
+    def test_a_result_keeps_what_a_dict_or_a_str_cannot_hold(self):
+        def script(code):
+            return self.table.execute("EVAL", "redis.setresp(3) return " + code, 1, "k")
+
+        self.assertCountEqual(script("{map={[1]='number', [true]='flag'}}"), [(1, b"number"), (True, b"flag")])
+        self.assertEqual(script("{map={[{1}]=2}}"), [([1], 2)])
+        self.assertEqual(script(r"{ok='\255'}").encode(errors="surrogateescape"), b"\xff")
+
+    def test_previous_values_fields_and_times(self):
+        table = self.table
+        self.assertFalse(table.set("k", "1", return_previous=True).HasField("previous"))
+        self.assertEqual(table.set("k", "2", return_previous=True).previous.value, b"1")
+        self.assertEqual((table.time_to_live("k"), table.time_to_live("missing")), (math.inf, None))
+        self.assertIsNone(table.pop("k", only_if=Condition(value=b"1")))
+        self.assertEqual((pickle.loads(pickle.dumps(table.pop("k"))).value, table.pop("k")), (b"2", None))
+        table.set_fields("h", {b"\xff": "v"}, ttl=600)
+        self.assertEqual((table.execute("HGETALL", "h"), 0 < table.time_to_live("h") <= 600), ({b"\xff": b"v"}, True))
+        self.assertAlmostEqual(self.client.cluster_time(), time.time(), delta=600)
+
+    def test_tables_and_ranges(self):
+        table = self.client.create_table("python-own", options=aitta.TableOptions(max_value_bytes=100))
+        self.assertRaisesRegex(aitta.RejectedError, "TABLE_EXISTS", self.client.create_table, "python-own")
+        self.assertEqual([own.options.max_value_bytes for own in self.client.list_tables() if own.name == "python-own"], [100])
+        table.multi_set({"a{t}": "", "b{t}": "", "c": "", "d": ""})
+        self.assertEqual(self.client.table("python-own", consistency="session").count(tag="t").keys, 2)
+        table.delete_range(start="b", end="d")
+        entries, cursor = table.scan(ordered=True, page_size=1).page()
+        self.assertEqual([entry.key for entry in [*entries, *table.scan(ordered=True, cursor=cursor)]], [b"a{t}", b"d"])
+        table.flush()
+        self.assertEqual(list(table.scan()), [])
+        self.client.drop_table("python-own")
+        self.assertRaises(aitta.NotFoundError, self.client.drop_table, "python-own")
+
+    def test_a_stalled_watch_holds_up_no_call_and_loses_nothing(self):
+        with self.table.watch(key="stalled") as watch:
+            for number in range(8):
+                self.table.set("stalled", bytes([number]) * 2**20)
+            self.assertEqual([next(watch).value[-1] for _ in range(8)], list(range(8)))
 
     def test_a_message_above_four_mebibytes(self):
         with self.table.watch(key="large") as watch:

@@ -29,7 +29,8 @@ record ClientPackages(Path dir) {
 
             "$SOURCE/client/build" node .
             echo '{"type": "module"}' >package.json
-            npm install --loglevel=error --prefer-offline --no-audit --no-fund ./aitta-client-*.tgz
+            npm install --loglevel=error --prefer-offline --no-audit --no-fund ./aitta-client-*.tgz \\
+                esbuild@0.28.2 typescript@5.9.3 @types/node@20.19.43
 
             mkdir -p go/src
             jar xf "$SOURCE"/target/lib/protobuf-java-[0-9]*.jar google/protobuf/descriptor.proto
@@ -42,7 +43,7 @@ record ClientPackages(Path dir) {
         String python = System.getenv().getOrDefault("AITTA_TEST_PYTHON", "");
         Prerequisites.require(
                 Files.isRegularFile(Path.of(python)),
-                "a Python with pip, setuptools, grpcio, protobuf and googleapis-common-protos, in AITTA_TEST_PYTHON");
+                "a Python with the packages that .ci/run names, in AITTA_TEST_PYTHON");
         Stream.of("npm", "go", "protoc", "protoc-gen-go", "protoc-gen-go-grpc")
                 .forEach(name -> Prerequisites.require(Programs.find(name).isPresent(), name));
         Prerequisites.require(

@@ -1,0 +1,155 @@
+"""Sends requests to the cluster, repeats them, and follows the cluster's topology."""
+
+import logging
+import math
+import os
+import secrets
+from collections.abc import Callable
+from typing import Any, NamedTuple, Protocol
+
+from .. import _aio_runtime as runtime
+from .._methods import METHODS
+from .._network import CONNECT_TIMEOUT, Network
+from .._retries import Backoff, Failure, now
+from .._routes import Positions
+from ..errors import ClosedError
+from ..v1.admin_pb2 import GetTopologyRequest
+from .node import Attempt, Node
+from .nodes import Nodes
+
+_log = logging.getLogger("aitta")
+
+# The seconds between two fetches of the topology: while there are signs of a change, and without any.
+_MIN_REFRESH = 1.0
+_MAX_REFRESH = 30.0
+# The nodes remember a request id for 10 minutes. A write is repeated only well within that time.
+_REPEAT_WRITES_FOR = 300.0
+
+
+class Write(NamedTuple):
+    """A request that changes something. Without a `request_id`, it is repeated only if it has not been sent."""
+
+    request_id: str = ""
+    is_repeated: bool = False
+
+
+class Held(Protocol):
+    async def release(self) -> None: ...
+
+
+class Cluster:
+    """The connections of a client in one process, and for asyncio in one event loop.
+
+    is_wanted: false once the client was closed elsewhere, or garbage collected.
+    """
+
+    def __init__(self, network: Network, timeout: float, positions: Positions, is_wanted: Callable[[], bool]) -> None:
+        self.timeout, self.positions = timeout, positions
+        self.nodes = Nodes(network)
+        self.leases: set[Held] = set()
+        self.closed = runtime.Event()
+        # Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once.
+        self.claim_prefix = secrets.token_hex(8) + "_"
+        self._network, self._is_wanted = network, is_wanted
+        self._pid = os.getpid()
+        self._is_stale = True
+
+    def is_inherited(self) -> bool:
+        return self._pid != os.getpid()
+
+    def check_open(self) -> None:
+        if self.closed.is_set() or self.is_inherited():
+            raise ClosedError("the client is closed", "CLIENT_CLOSED")
+
+    async def close(self) -> None:
+        try:
+            for lease in list(self.leases):
+                await lease.release()
+        finally:
+            self.closed.set()
+            self.nodes.close()
+
+    async def start(
+        self, method: str, request: Any, key: bytes | None, tried: set[Node], last_start: float, deadline: float | None
+    ) -> Attempt:
+        """Waits for a connection until `last_start`. A stream has no deadline."""
+        nodes, authorization = self.nodes, self._network.authorization()
+        primary = None if key is None else nodes.routes.primary(request.table, key)
+        self.check_open()
+        while not (choice := nodes.choose(primary, tried)):
+            if now() >= last_start:
+                raise Failure("UNAVAILABLE", "no node can be reached: " + nodes.problems(), was_sent=False)
+            await nodes.connected.wait(min(last_start - now(), 0.1))
+            nodes.connected.clear()
+            self.check_open()
+        node, connection = choice
+        if node in tried:
+            tried.clear()
+        tried.add(node)
+        attempt = Attempt(connection, METHODS[method], request)
+        attempt.start(authorization, None if deadline is None else deadline - now())
+        return attempt
+
+    async def call(
+        self,
+        method: str,
+        request: Any,
+        key: bytes | None = None,
+        write: Write | None = None,
+        *,
+        limit: float | None = None,
+        attempt_limit: float = math.inf,
+        before_attempt: Callable[[], None] | None = None,
+    ) -> Any:
+        """Makes attempts for `limit` seconds, by default the client's timeout. The first goes to the primary of the key."""
+        begun, limit = now(), self.timeout if limit is None else limit
+        last_start = begun + (min(limit, _REPEAT_WRITES_FOR) if write else limit)
+        backoff, tried = Backoff(limit), set[Node]()
+        reported, is_repeated = None, bool(write and write.is_repeated)
+        while True:
+            deadline = min(begun + limit, now() + attempt_limit)
+            try:
+                if before_attempt:
+                    before_attempt()
+                attempt = await self.start(method, request, key, tried, min(deadline, last_start), deadline)
+                return await attempt.response(deadline)
+            except Failure as error:
+                failure = error
+            self.check_open()
+            # An attempt that has only run out of time says less than the one before it.
+            reported = reported if reported and failure.code == "DEADLINE_EXCEEDED" and not failure.reason else failure
+            may_repeat = failure.is_transient and not (write and not write.request_id and failure.was_sent)
+            self._is_stale = self._is_stale or failure.is_transient
+            if may_repeat:
+                await self.closed.wait(min(backoff.next_pause() or 0, last_start - now()))
+            if not may_repeat or now() >= last_start:
+                raise reported.of_write(write.request_id, is_repeated) if write else reported.of_read()
+            is_repeated |= failure.was_sent
+
+    def notice(self, epoch: int) -> None:
+        if epoch > self.nodes.routes.epoch:
+            self._is_stale = True
+
+    async def follow(self) -> None:
+        """Runs in the background until the client is closed, or its event loop ends."""
+        due = 0.0
+        try:
+            while self._is_wanted() and not self.closed.is_set() and not self.is_inherited():
+                if self.nodes.prune() or self._is_stale or now() >= due:
+                    self._is_stale, due = False, now() + _MAX_REFRESH
+                    await self._refresh()
+                await self.closed.wait(_MIN_REFRESH)
+        finally:
+            if not self.is_inherited():
+                await self.close()
+
+    async def _refresh(self) -> None:
+        try:
+            topology = await self.call("GetTopology", GetTopologyRequest(), limit=CONNECT_TIMEOUT)
+            if self.nodes.learn(topology):
+                self.positions.forget_others_than(topology)
+            else:
+                self._is_stale = True
+        except Exception as error:
+            # Also an error of the application's token function. Calls report theirs, and use the nodes that are known.
+            _log.debug("The topology was not refreshed: %r", error)

@@ -1,0 +1,46 @@
+"""Sends each call and each request field that the Python client has. The argument is the endpoint."""
+
+import sys
+import time
+
+import aitta
+from aitta import Condition, ops
+
+with aitta.Client(sys.argv[1]) as client:
+    client.create_table("python", partitions=1, replicas=1, options=aitta.TableOptions(ordered_index=True), single_partition=True)
+    client.list_tables()
+    client.drop_table("python")
+    client.cluster_time()
+
+    table = client.table()
+    with table.watch(prefix="k") as watch:
+        version = table.set("k", "1", ttl=600, only_if=Condition(exists=False), return_previous=True).version
+    with table.watch(key="k", token=watch.token):
+        table.pop("k", only_if=Condition(version=version))
+    table.set_fields("hash", {"name": "value"}, ttl=600)
+    table.append("k", "1")
+    table.increment("k")
+    table.expire("k", 600)
+    table.persist("k")
+    table.multi_set({"a{t}1": "1", "a{t}2": "2"}, ttl=600)
+    writes = [ops.set("k", "1", ttl=600), ops.append("k", "0"), ops.increment("k"), ops.expire("k", 600), ops.persist("k")]
+    table.transaction(when=[ops.exists("k"), ops.has_value("k", "2")], then=[*writes, ops.delete("k")], otherwise=[ops.get("k")])
+
+    keys = {"prefix": "a", "tag": "t", "start": "a", "end": "b"}
+    for reader in client.table(consistency="session"), client.table(consistency="eventual", max_staleness=60):
+        reader.get("k")
+        reader.exists("k")
+        reader.time_to_live("k")
+        reader.multi_get(["k"])
+        reader.execute("GET", "k")
+        reader.count(**keys)
+        list(reader.scan(**keys, ordered=True, keys_only=True, relaxed=True, page_size=1))
+
+    election = table.election("election")
+    with election.campaign("python", lease=1, wait=60):
+        election.leader()
+        time.sleep(1)  # Five renewals are due.
+
+    table.multi_delete(["k"])
+    table.delete_range(**keys)
+    table.flush()

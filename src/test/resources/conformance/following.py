@@ -1,0 +1,196 @@
+"""How the Python package finds and chooses nodes. The nodes are mocks on grpcio's server, and all names lead to loopback."""
+
+import json
+import os
+import socket
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from unittest import mock
+
+import aitta
+import grpc
+from aitta._routes import slot
+from aitta.v1 import admin_pb2 as admin
+from aitta.v1 import kv_pb2 as kv
+from google.protobuf.json_format import ParseDict
+from google.protobuf.wrappers_pb2 import StringValue
+
+VECTORS = json.loads(Path(__file__).with_name("routing.json").read_text(encoding="utf-8"))
+TOKEN = {"token": "secret", "allow_plaintext_credentials": True}
+
+
+class MockNode(grpc.GenericRpcHandler):
+    """Responds to a write with its port as the version. `failures` has the status codes for the next calls of Kv and Admin."""
+
+    def __init__(self, topology):
+        self.topology, self.failures, self.requests, self.has_seen_token = topology, [], [], False
+        self.server = grpc.server(ThreadPoolExecutor(4), [self])
+        self.port = self.server.add_insecure_port("127.0.0.1:0")
+        self.server.start()
+
+    def service(self, details):
+        self.has_seen_token |= "authorization" in dict(details.invocation_metadata)
+        method = details.method.rpartition("/")[2]
+        return grpc.unary_unary_rpc_method_handler(lambda request, context: self.respond(method, request, context))
+
+    def respond(self, method, request, context):
+        if method == "GetTopology":
+            return self.topology.SerializeToString()
+        if method == "Check":
+            if StringValue.FromString(request).value != "cluster/" + self.topology.cluster_id:
+                context.abort(grpc.StatusCode.NOT_FOUND, "another cluster")
+            return b""
+        self.requests.append(request)
+        if self.failures:
+            context.abort(self.failures.pop(0), "planned")
+        header = kv.ResponseHeader(epoch=self.topology.epoch, positions=[kv.Position(partition=3, index=41, table_epoch=1)])
+        return (kv.SetResponse(header=header, version=self.port) if method == "Set" else kv.GetResponse()).SerializeToString()
+
+
+def topology(*names, epoch=1, cluster="ours"):
+    nodes = [admin.Node(id=name, grpc_endpoint=name, state=admin.NODE_STATE_UP) for name in names]
+    return admin.Topology(epoch=epoch, cluster_id=cluster, nodes=nodes, tables=[admin.Table(name="default")])
+
+
+class Following(unittest.TestCase):
+    def setUp(self):
+        self.nodes = {}
+        real = socket.getaddrinfo
+
+        def resolve(host, port, *more, **options):
+            if node := self.nodes.get(f"{host}:{port}"):
+                return real("127.0.0.1", node.port, *more, **options)
+            if host != "127.0.0.1":
+                raise socket.gaierror("no such name")
+            return real(host, port, *more, **options)
+
+        self.enterContext(mock.patch("socket.getaddrinfo", resolve))
+        self.enterContext(mock.patch.dict(os.environ, {name: value for name, value in os.environ.items() if "proxy" not in name.lower()}, clear=True))
+
+    def start(self, name, known):
+        node = self.nodes[name] = MockNode(known)
+        self.addCleanup(node.server.stop, 0)
+        return node
+
+    def table(self, endpoints, **options):
+        return self.enterContext(aitta.Client(endpoints, timeout=60, **options)).table()
+
+    def served_by(self, table, key="k"):
+        port = table.set(key, "").version
+        return next(name for name, node in self.nodes.items() if node.port == port)
+
+    def until(self, condition):
+        deadline = time.monotonic() + 60
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.005)
+
+    def test_slots(self):
+        for vector in VECTORS["slots"]:
+            self.assertEqual(slot(vector["key"].encode() if "key" in vector else bytes.fromhex(vector["hex"])), vector["slot"], vector)
+
+    def test_routes(self):
+        known = ParseDict(VECTORS["topology"], admin.Topology())
+        for name in {endpoint for node in known.nodes for endpoint in (node.grpc_endpoint, node.external.grpc_endpoint) if endpoint}:
+            self.start(name, known)
+        for route in VECTORS["routes"]:
+            with self.subTest(route["case"]), aitta.Client(route["given"]) as client:
+                if route["given"] not in self.nodes:
+                    self.nodes = {}
+                    self.start(route["given"], known)
+                table = client.table(route["table"])
+                # Ten in a row, because any node may get a request until the client has connected to the right one.
+                self.until(lambda table=table, route=route: all(self.served_by(table, route["key"]) in route["oneOf"] for _ in range(10)))
+
+    def test_the_given_node_is_replaced(self):
+        old = self.start("old.test:1", topology("old.test:1"))
+        table = self.table("old.test:1", **TOKEN)
+        self.assertEqual(self.served_by(table), "old.test:1")
+        old.topology = topology("old.test:1", "new.test:1", epoch=2)
+        self.start("new.test:1", old.topology)
+        self.until(lambda: self.served_by(table) == "new.test:1")
+        old.server.stop(0).wait()
+        self.assertEqual({self.served_by(table) for _ in range(10)}, {"new.test:1"})
+
+    def test_the_names_of_a_list_move(self):
+        names = ["a.test:1", "b.test:1"]
+        old = [self.start(name, topology(*names)) for name in names]
+        table = self.table(names)
+        self.served_by(table)
+        for name, node in zip(names, old, strict=True):
+            self.start(name, node.topology)
+            node.server.stop(0).wait()
+        self.assertIn(self.served_by(table), names)
+
+    def test_another_cluster_at_an_advertised_address_gets_neither_a_request_nor_the_token(self):
+        self.start("tunnel.test:1", topology("n1.test:1"))
+        stranger = self.start("n1.test:1", topology("n1.test:1", cluster="theirs"))
+        table = self.table("tunnel.test:1", **TOKEN)
+        with self.assertLogs("aitta", "DEBUG") as logs:
+            self.until(lambda: self.served_by(table) and any("another cluster" in line for line in logs.output))
+        self.assertEqual((self.served_by(table), stranger.requests, stranger.has_seen_token), ("tunnel.test:1", [], False))
+
+    def test_a_token_without_tls_reaches_no_learned_node_beyond_loopback(self):
+        given, near, far = (self.start(name, admin.Topology()) for name in ("localhost:1", "localhost:2", "far.test:1"))
+        given.topology = near.topology = far.topology = topology("far.test:1", "localhost:2")
+        table = self.table("localhost:1", token="secret")
+        self.until(lambda: all(self.served_by(table) == "localhost:2" for _ in range(30)))
+        self.assertFalse(far.has_seen_token)
+
+    def test_each_endpoint_has_its_own_proxy_rule(self):
+        proxy = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        os.environ.update(https_proxy=f"http://ann:pw@127.0.0.1:{proxy.getsockname()[1]}", no_proxy="other.test, .direct.test")
+        self.start("n1.direct.test:1", admin.Topology())
+        self.assertEqual(self.served_by(self.table("n1.direct.test:1,n2.direct.test:1")), "n1.direct.test:1")
+        hidden, asked = self.start("hidden", admin.Topology()), []
+
+        def copy(source, target):
+            with suppress(ConnectionError):  # The client closes at the end of the test.
+                while data := source.recv(65536):
+                    target.sendall(data)
+
+        def tunnel():
+            near, far = proxy.accept()[0], socket.create_connection(("127.0.0.1", hidden.port))
+            asked.append(near.recv(65536))
+            near.sendall(b"HTTP/1.1 200 OK\r\n\r\n" + far.recv(65536))  # With the node's first frame.
+            with near, far, ThreadPoolExecutor() as beside:
+                beside.submit(copy, near, far)
+                copy(far, near)
+
+        threading.Thread(target=tunnel, daemon=True).start()
+        self.assertEqual(self.served_by(self.table("n3.indirect.test:1")), "hidden")
+        self.assertRegex(asked[0], rb"(?s)^CONNECT n3.indirect.test:1 .*Basic YW5uOnB3")
+
+    def test_a_write_is_repeated_unchanged_and_a_later_rejection_proves_nothing(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.failures = [grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.PERMISSION_DENIED]
+        with self.assertRaises(aitta.OutcomeUnknownError) as unknown:
+            self.table("dead.test:1,n1.test:1").set("k", "v")
+        self.assertEqual([kv.SetRequest.FromString(sent).header.request_id for sent in node.requests], [unknown.exception.request_id] * 2)
+
+    def test_a_drop_is_not_repeated(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.failures = [grpc.StatusCode.UNAVAILABLE]
+        with aitta.Client("n1.test:1") as client:
+            self.assertRaises(aitta.OutcomeUnknownError, client.drop_table, "t")
+        self.assertEqual(len(node.requests), 1)
+
+    def test_a_session_read_sends_what_any_table_object_has_seen(self):
+        node = self.start("n1.test:1", admin.Topology())
+        with aitta.Client("n1.test:1") as client:
+            client.table().set("k", "v")
+            client.table(consistency="session").get("k")
+        self.assertEqual(list(kv.GetRequest.FromString(node.requests[1]).header.seen), [kv.Position(partition=3, index=41, table_epoch=1)])
+
+    def test_a_scan_is_relaxed_only_on_request(self):
+        node = self.start("n1.test:1", admin.Topology())
+        table = self.table("n1.test:1")
+        self.assertEqual([*table.scan(), *table.scan(relaxed=True)], [])
+        self.assertEqual([kv.ScanRequest.FromString(sent).relaxed for sent in node.requests], [False, True])
+
+
+unittest.main()

@@ -61,12 +61,12 @@ public final class ApiCoverage implements AutoCloseable {
     }
 
     /** @param omitted the reason for each call or field that this client lacks on purpose */
-    public void assertComplete(String client, Map<String, String> omitted) {
+    public void assertComplete(String program, Map<String, String> omitted) {
         var excused = new TreeSet<>(OMITTED_BY_ALL.keySet());
         excused.addAll(omitted.keySet());
         assertThat(required(Set.of())).as("the API has all that is listed").containsAll(excused);
         assertThat(required(excused).stream().filter(name -> !sent.contains(name)))
-                .as("the calls and fields that the %s client has not sent", client)
+                .as("the calls and fields that %s has not sent", program)
                 .isEmpty();
     }
 

@@ -42,7 +42,7 @@ class CompletenessTest extends SingleNodeFixture {
                     }
                 }
             }
-            coverage.assertComplete("Java", ApiCoverage.OMITTED_BY_JAVA);
+            coverage.assertComplete("the Java client", ApiCoverage.OMITTED_BY_JAVA);
         }
     }
 

@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.client.AittaClient;
+import io.aitta.client.ApiCoverage;
+import io.aitta.client.Endpoint;
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,6 +66,9 @@ class ConformanceIT {
     private static ClientPackages packages;
 
     @RegisterExtension
+    static final AittaExtension plain = AittaExtension.inProcess();
+
+    @RegisterExtension
     final Stage stage = new Stage();
 
     private final Map<String, Program> services = new LinkedHashMap<>();
@@ -73,8 +79,14 @@ class ConformanceIT {
     private int visits;
 
     @BeforeAll
-    static void install() {
+    static void install() throws IOException {
         packages = ClientPackages.installIn(dir);
+        // Node.js finds the package only for a program in the project's directory.
+        try (var programs = Files.list(PROGRAMS)) {
+            for (Path program : programs.filter(Files::isRegularFile).toList()) {
+                Files.copy(program, dir.resolve(program.getFileName()));
+            }
+        }
     }
 
     @AfterEach
@@ -94,7 +106,7 @@ class ConformanceIT {
     void theServiceIsExactInEachLanguageWhileNodesAreKilledAndFrozen() throws Exception {
         var cluster = stage.cluster(Cluster.Plan.forked(3).with("aitta.table.default-partitions=6"))
                 .start();
-        startServices(cluster.endpoints());
+        startServices(cluster);
         // A service campaigns after its watch is established.
         awaitEach("leads", output -> REPORT.matcher(output).find());
 
@@ -188,27 +200,49 @@ class ConformanceIT {
                     writer,
                     "READER",
                     reader);
-            run(environment, packages.python(), PROGRAMS.resolve("features.py").toString());
-            run(environment, "node", write("features.js", Files.readString(PROGRAMS.resolve("features.js"))));
+            for (String program : List.of("features.py", "runtimes.py", "features.js", "strictness.js", "bundles.js")) {
+                run(environment, command(program));
+            }
         } finally {
             node.close();
         }
     }
 
     @Test
+    void eachPackageSendsEachCallAndField() {
+        for (String program : List.of("every_call.py", "every-call.js")) {
+            try (var coverage = new ApiCoverage(plainNode())) {
+                run(Map.of(), command(program, coverage.endpoint()));
+                coverage.assertComplete(program, ApiCoverage.OMITTED_BY_PACKAGES);
+            }
+        }
+    }
+
+    /** The programs of the packages start mock nodes, which they can replace within seconds. */
+    @Test
+    void eachClientFollowsNodesAndNamesAndHonoursProxySettings() {
+        run(Map.of(), command("following.py"));
+        run(Map.of(), command("following.js"));
+        var java = java(dir.resolve("Following.java").toString());
+        java.add(1, "-Djdk.net.hosts.file=" + dir.resolve("hosts"));
+        java.add("" + plainNode().port());
+        run(Map.of(), java.toArray(String[]::new));
+    }
+
+    @Test
     void theExamplesInThePackagesPagesRun() throws IOException {
-        var cluster = stage.cluster(Cluster.Plan.of(1)).start();
-        String python = snippet(PYTHON_PAGE, "python").replace("127.0.0.1:7400", cluster.endpoints());
+        String python = snippet(PYTHON_PAGE, "python")
+                .replace("127.0.0.1:7400", plainNode().toString());
         assertThat(run(Map.of(), packages.python(), write("example.py", python)))
                 .isEqualTo("True b'30'\n1\nNOT_A_NUMBER\n");
-        cluster.client(LIMIT).table("default").flush().await();
-        String js = snippet(NODE_PAGE, "js").replace("127.0.0.1:7400", cluster.endpoints());
+        String js =
+                snippet(NODE_PAGE, "js").replace("127.0.0.1:7400", plainNode().toString());
         assertThat(run(Map.of(), "node", write("example.js", js))).isEqualTo("true 30\n1\nNOT_A_NUMBER\n");
     }
 
-    private void startServices(String endpoints) throws IOException {
-        var java = Program.command();
-        java.set(java.size() - 1, write("Visits.java", snippet(GUIDE, "java")));
+    /** The clients are given only n1, which is killed later, so they must learn the other nodes. Plain stubs cannot. */
+    private void startServices(Cluster cluster) throws IOException {
+        var java = java(write("Visits.java", snippet(GUIDE, "java")));
         String asyncio = found("(?s)```python\\R(import asyncio.*?)```", PYTHON_PAGE);
         var commands = Map.of(
                 "java", java,
@@ -218,7 +252,11 @@ class ConformanceIT {
                 "go", List.of(packages.goService(), "src/main/proto/aitta/v1/service-config.json"));
         commands.forEach((name, program) -> {
             var command = new ArrayList<>(program);
-            command.addAll(List.of(endpoints, name));
+            command.add(
+                    name.equals("go")
+                            ? cluster.endpoints()
+                            : cluster.node(1).endpoint().toString());
+            command.add(name);
             // Debian's grpc-go is older than 1.42, since which retries are on by default.
             services.put(name, Program.of(dir, command, Map.of("GRPC_GO_RETRY", "on")));
         });
@@ -329,6 +367,26 @@ class ConformanceIT {
         stage.say(
                 "%d reports, in %d terms",
                 reports.size(), reports.stream().map(Report::term).distinct().count());
+    }
+
+    /** The command that runs a Java source file. */
+    private static List<String> java(String source) {
+        var command = Program.command();
+        command.set(command.size() - 1, source);
+        return command;
+    }
+
+    /** The command that runs one of the {@link #PROGRAMS} in Python or JavaScript. */
+    private static String[] command(String program, String... arguments) {
+        String interpreter = program.endsWith(".py") ? packages.python() : "node";
+        return Stream.concat(Stream.of(interpreter, dir.resolve(program).toString()), Stream.of(arguments))
+                .toArray(String[]::new);
+    }
+
+    /** Empties the table "default" of the node without TLS, and returns its address. */
+    private static Endpoint plainNode() {
+        plain.client().table("default").flush().await();
+        return plain.endpoint();
     }
 
     private static String write(String name, String content) throws IOException {

@@ -84,6 +84,15 @@ class DistributionIT {
     }
 
     @Test
+    void theClientsThatWereBuiltBeforeTheArchiveAreInIt() throws IOException {
+        Path built = Path.of("target", "clients");
+        Prerequisites.require(Files.isDirectory(built), "the wheel that 'client/build python target/clients' builds");
+        assertThat(list(built))
+                .allSatisfy(client -> assertThat(home.resolve("clients").resolve(client.getFileName()))
+                        .hasSameBinaryContentAs(client));
+    }
+
+    @Test
     void everySuppliedTextIsInTheNotice() throws IOException {
         for (Path text : list(Path.of("src", "license", "texts"))) {
             assertThat(notice.contains(Files.readString(text)))

@@ -28,10 +28,11 @@ class ReleaseChecksIT {
     void commitACopy() throws IOException {
         Prerequisites.require(Programs.find("git").isPresent(), "git");
         version = found("<artifactId>aitta</artifactId>\\s*<version>([^<]+)<", AITTA_POM);
-        Files.createDirectories(dir.resolve("tree/client"));
+        Files.createDirectories(dir.resolve("tree/client/node"));
         var result = shell(
                 """
                 (cd "$SOURCE" && cp -R pom.xml README.md CHANGELOG.md deploy docs tools "$TREE" && cp client/pom.xml "$TREE/client")
+                cp "$SOURCE/client/node/package.json" "$TREE/client/node"
                 git init -q && git add . && git commit -qm copy
                 """);
         assertThat(result.status()).as(result.err()).isZero();
@@ -53,6 +54,7 @@ class ReleaseChecksIT {
                 "git commit -qam raise && tools/release",
                 "pom.xml has version 99.0.0, but:",
                 "client/pom.xml: the version is " + version,
+                "client/node/package.json: version is " + version,
                 "Chart.yaml: version is " + version,
                 "Chart.yaml: appVersion is " + version,
                 "Dockerfile: VERSION is " + version,

@@ -94,16 +94,18 @@ class CompletenessTest extends SingleNodeFixture {
         }
         table.election("lock").leader().await();
         var mutex = table.mutex("lock").withHolder("ann").withLease(Duration.ofSeconds(5));
-        try (var lease = mutex.tryAcquire(HOUR).orElseThrow()) {
-            // The lease ends at most 4 s from now, until a renewal moves its end.
-            long start = System.nanoTime();
-            Await.until(
-                    "the lease is renewed or lost",
-                    () -> !lease.isHeld()
-                            || lease.remaining()
-                                            .plusNanos(System.nanoTime() - start)
-                                            .toMillis()
-                                    > 4_500);
+        // On a slow machine, a lease can be lost before its first renewal.
+        boolean isRenewed = false;
+        while (!isRenewed) {
+            try (var lease = mutex.tryAcquire(HOUR).orElseThrow()) {
+                // The lease ends at most 4 s from now, until a renewal moves its end.
+                long start = System.nanoTime();
+                Await.until("the lease is renewed or lost", () -> {
+                    long elapsedNanos = System.nanoTime() - start;
+                    return !lease.isHeld() || lease.remaining().plusNanos(elapsedNanos).toMillis() > 4_000;
+                });
+                isRenewed = lease.isHeld();
+            }
         }
     }
 

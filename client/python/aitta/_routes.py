@@ -105,4 +105,5 @@ class Positions:
             if self._cluster_id not in ("", topology.cluster_id):
                 self._tables.clear()
             self._cluster_id = topology.cluster_id
-            self._tables = {name: seen for name, seen in self._tables.items() if name in names or seen[0] > topology.epoch}
+            if not topology.filtered:
+                self._tables = {name: seen for name, seen in self._tables.items() if name in names or seen[0] > topology.epoch}

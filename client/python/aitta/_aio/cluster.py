@@ -27,7 +27,7 @@ _REPEAT_WRITES_FOR = 300.0
 
 
 class Write(NamedTuple):
-    """A request that changes something. Without a `request_id`, it is repeated only if it has not been sent."""
+    """A request that changes something. Without a `request_id`, it is repeated only if it cannot have happened."""
 
     request_id: str = ""
     is_repeated: bool = False
@@ -118,13 +118,17 @@ class Cluster:
             self.check_open()
             # An attempt that has only run out of time says less than the one before it.
             reported = reported if reported and failure.code == "DEADLINE_EXCEEDED" and not failure.reason else failure
-            may_repeat = failure.is_transient and not (write and not write.request_id and failure.was_sent)
+            may_have_happened = failure.was_sent
+            if write and not write.request_id:
+                # For such a write, a node reports an unknown outcome with another status.
+                may_have_happened &= not (failure.reason and failure.code == "UNAVAILABLE")
+            may_repeat = failure.is_transient and not (write and not write.request_id and may_have_happened)
             self._is_stale = self._is_stale or failure.is_transient
             if may_repeat:
                 await self.closed.wait(min(backoff.next_pause() or 0, last_start - now()))
             if not may_repeat or now() >= last_start:
                 raise reported.of_write(write.request_id, is_repeated) if write else reported.of_read()
-            is_repeated |= failure.was_sent
+            is_repeated |= may_have_happened
 
     def notice(self, epoch: int) -> None:
         if epoch > self.nodes.routes.epoch:

@@ -1,7 +1,6 @@
 """Sends each call and each request field that the Python client has. The argument is the endpoint."""
 
 import sys
-import time
 
 import aitta
 from aitta import Condition, ops
@@ -37,9 +36,10 @@ with aitta.Client(sys.argv[1]) as client:
         list(reader.scan(**keys, ordered=True, keys_only=True, relaxed=True, page_size=1))
 
     election = table.election("election")
-    with election.campaign("python", lease=1, wait=60):
+    with election.campaign("python", lease=5, wait=60) as lease:
         election.leader()
-        time.sleep(1)  # Five renewals are due.
+        table.delete("election")
+        lease.lost.wait()  # The next renewal finds that out.
 
     table.multi_delete(["k"])
     table.delete_range(**keys)

@@ -126,6 +126,17 @@ class Following(unittest.TestCase):
             node.server.stop(0).wait()
         self.assertIn(self.served_by(table), names)
 
+    def test_a_call_leaves_a_frozen_node(self):
+        self.enterContext(mock.patch.multiple("aitta._grpc", _PING_INTERVAL=0.2, _PING_TIMEOUT=0.5))
+        frozen = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.nodes["n1.test:1"] = mock.Mock(port=frozen.getsockname()[1])
+        with ThreadPoolExecutor() as beside:
+            call = beside.submit(self.served_by, self.table("n1.test:1"))
+            with frozen.accept()[0] as silent:
+                self.start("n1.test:1", admin.Topology())
+                silent.sendall(b"\0\0\0\4\0\0\0\0\0")  # An empty SETTINGS frame completes the handshake.
+                self.assertEqual(call.result(), "n1.test:1")
+
     def test_another_cluster_at_an_advertised_address_gets_neither_a_request_nor_the_token(self):
         self.start("tunnel.test:1", topology("n1.test:1"))
         stranger = self.start("n1.test:1", topology("n1.test:1", cluster="theirs"))

@@ -119,6 +119,11 @@ export class Connection {
     }
   }
 
+  /** Opens connections ahead of their first call. */
+  connect(purpose: Purpose): void {
+    if (!this.lifetime.isClosed) this.#router.pick(purpose);
+  }
+
   backoff(signal?: AbortSignal): Backoff {
     return new Backoff(this.timeoutMs, this.lifetime, signal);
   }

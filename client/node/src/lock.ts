@@ -76,6 +76,8 @@ export class Lease {
     this.#names = names;
     this.#fifth = Number(names.claim.leaseMillis) / 5;
     connection.leases.add(this);
+    // The first renewal must not spend the lease on a handshake.
+    connection.connect('locks');
   }
 
   /** The fencing token, which is higher than that of every earlier holder. */

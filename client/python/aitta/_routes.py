@@ -37,7 +37,7 @@ class Routes:
     """A topology, indexed for requests. Immutable."""
 
     def __init__(self, topology: admin.Topology) -> None:
-        self.cluster_id, self.epoch = topology.cluster_id, topology.epoch
+        self.topology, self.cluster_id, self.epoch = topology, topology.cluster_id, topology.epoch
         self.healthy = {
             node.id
             for node in topology.nodes

@@ -118,8 +118,11 @@ class Client:
         scope = runtime.scope()
         if (cluster := self._clusters.get(scope)) and not cluster.closed.is_set():
             return cluster
-        for ended in [other for other, cluster in self._clusters.copy().items() if cluster.closed.is_set()]:
-            self._clusters.pop(ended, None)
+        known = admin.Topology()
+        for other, cluster in self._clusters.copy().items():
+            known = cluster.nodes.routes.topology if cluster.nodes.routes.cluster_id else known
+            if cluster.closed.is_set():
+                self._clusters.pop(other, None)
         reference = weakref.ref(self)
 
         def is_wanted() -> bool:
@@ -128,5 +131,7 @@ class Client:
         fresh = Cluster(self._network, self._timeout, self._positions, is_wanted)
         # Of several threads that make their first call at once, one wins.
         if (cluster := self._clusters.setdefault(scope, fresh)) is fresh:
+            # A worker may be forked long after the given nodes were replaced.
+            cluster.nodes.learn(known)
             runtime.spawn(cluster.follow)
         return cluster

@@ -1,5 +1,6 @@
 """How the Python package finds and chooses nodes. The nodes are mocks on grpcio's server, and all names lead to loopback."""
 
+import asyncio
 import json
 import os
 import socket
@@ -12,6 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 import aitta
+import aitta.aio
 import grpc
 from aitta._routes import slot
 from aitta.v1 import admin_pb2 as admin
@@ -115,6 +117,20 @@ class Following(unittest.TestCase):
         self.until(lambda: self.served_by(table) == "new.test:1")
         old.server.stop(0).wait()
         self.assertEqual({self.served_by(table) for _ in range(10)}, {"new.test:1"})
+
+    def test_another_event_loop_or_a_fork_begins_with_the_nodes_that_the_client_knows(self):
+        old = self.start("old.test:1", topology("new.test:1"))
+        new = self.start("new.test:1", old.topology)
+        table = aitta.aio.Client("old.test:1", timeout=60).table()
+
+        async def reach_the_new_node():
+            async with asyncio.timeout(60):
+                while (await table.set("k", "")).version != new.port:
+                    await asyncio.sleep(0.005)
+
+        asyncio.run(reach_the_new_node())
+        old.server.stop(0).wait()
+        self.assertEqual(asyncio.run(table.set("k", "")).version, new.port)
 
     def test_the_names_of_a_list_move(self):
         names = ["a.test:1", "b.test:1"]

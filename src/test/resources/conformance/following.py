@@ -1,5 +1,6 @@
 """How the Python package finds and chooses nodes. The nodes are mocks on grpcio's server, and all names lead to loopback."""
 
+import asyncio
 import json
 import os
 import socket
@@ -12,6 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 import aitta
+import aitta.aio
 import grpc
 from aitta._routes import slot
 from aitta.v1 import admin_pb2 as admin
@@ -116,6 +118,20 @@ class Following(unittest.TestCase):
         old.server.stop(0).wait()
         self.assertEqual({self.served_by(table) for _ in range(10)}, {"new.test:1"})
 
+    def test_another_event_loop_or_a_fork_begins_with_the_nodes_that_the_client_knows(self):
+        old = self.start("old.test:1", topology("new.test:1"))
+        new = self.start("new.test:1", old.topology)
+        table = aitta.aio.Client("old.test:1", timeout=60).table()
+
+        async def reach_the_new_node():
+            async with asyncio.timeout(60):
+                while (await table.set("k", "")).version != new.port:
+                    await asyncio.sleep(0.005)
+
+        asyncio.run(reach_the_new_node())
+        old.server.stop(0).wait()
+        self.assertEqual(asyncio.run(table.set("k", "")).version, new.port)
+
     def test_the_names_of_a_list_move(self):
         names = ["a.test:1", "b.test:1"]
         old = [self.start(name, topology(*names)) for name in names]
@@ -125,6 +141,17 @@ class Following(unittest.TestCase):
             self.start(name, node.topology)
             node.server.stop(0).wait()
         self.assertIn(self.served_by(table), names)
+
+    def test_a_call_leaves_a_frozen_node(self):
+        self.enterContext(mock.patch.multiple("aitta._grpc", _PING_INTERVAL=0.2, _PING_TIMEOUT=0.5))
+        frozen = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.nodes["n1.test:1"] = mock.Mock(port=frozen.getsockname()[1])
+        with ThreadPoolExecutor() as beside:
+            call = beside.submit(self.served_by, self.table("n1.test:1"))
+            with frozen.accept()[0] as silent:
+                self.start("n1.test:1", admin.Topology())
+                silent.sendall(b"\0\0\0\4\0\0\0\0\0")  # An empty SETTINGS frame completes the handshake.
+                self.assertEqual(call.result(), "n1.test:1")
 
     def test_another_cluster_at_an_advertised_address_gets_neither_a_request_nor_the_token(self):
         self.start("tunnel.test:1", topology("n1.test:1"))

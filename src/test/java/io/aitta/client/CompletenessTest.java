@@ -102,7 +102,8 @@ class CompletenessTest extends SingleNodeFixture {
                 long start = System.nanoTime();
                 Await.until("the lease is renewed or lost", () -> {
                     long elapsedNanos = System.nanoTime() - start;
-                    return !lease.isHeld() || lease.remaining().plusNanos(elapsedNanos).toMillis() > 4_000;
+                    return !lease.isHeld()
+                            || lease.remaining().plusNanos(elapsedNanos).toMillis() > 4_000;
                 });
                 isRenewed = lease.isHeld();
             }

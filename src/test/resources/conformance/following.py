@@ -126,7 +126,7 @@ class Following(unittest.TestCase):
         async def reach_the_new_node():
             async with asyncio.timeout(60):
                 while (await table.set("k", "")).version != new.port:
-                    await asyncio.sleep(0.005)
+                    pass
 
         asyncio.run(reach_the_new_node())
         old.server.stop(0).wait()

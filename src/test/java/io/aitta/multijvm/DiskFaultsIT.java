@@ -262,7 +262,7 @@ class DiskFaultsIT {
             }
             var outcomes = table.multiSet(entries).await();
             for (int i = 0; i < outcomes.size(); i++) {
-                // On a slow machine, a first attempt can go without a response. Only a later request then gets the rejection.
+                // If a first attempt gets no response, as on a slow machine, only a later request is rejected.
                 if (outcomes.get(i) instanceof WriteOutcome.Failed failed
                         && failed.error().reason() != ErrorReason.OUTCOME_UNKNOWN) {
                     assertThat(failed.error().reason())

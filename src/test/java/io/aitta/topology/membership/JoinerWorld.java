@@ -117,7 +117,7 @@ final class JoinerWorld extends World<Random> {
                             true,
                             addresses(members),
                             addresses(suspicions.keySet().stream()
-                                    .filter(other -> !reaches(this, other))
+                                    .filter(other -> !pekko.hasLink(this, other))
                                     .toList()),
                             PekkoModel.nodesOf(members),
                             addressOf(members.get(0).machine.name));

@@ -1,5 +1,6 @@
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
@@ -17,7 +18,7 @@ class Following {
         // The caches of the JVM and of gRPC would keep an address for 30 s.
         System.setProperty("sun.net.inetaddr.ttl", "0");
         System.setProperty("networkaddress.cache.ttl", "0");
-        try (var proxy = ServerSocketChannel.open().bind(new InetSocketAddress("127.0.0.1", 0));
+        try (var proxy = ServerSocketChannel.open().bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
                 var client = AittaClient.builder()
                         .endpoints("n1.test:" + args[0] + ",n2.test:" + args[0])
                         .build()) {

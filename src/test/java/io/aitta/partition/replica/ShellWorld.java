@@ -235,6 +235,10 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         retries.forEach(ShellRetries::stop);
         locks.forEach(ShellLocks::stop);
         await("the locks are at rest", SETTLING, () -> locks.stream().allMatch(ShellLocks::isAtRest));
+        if (!retries.isEmpty()) {
+            // These clients wait for no response, so they can overload the coordinator. Calls behind them may time out.
+            until(time.nanos() + QUIET_PHASE);
+        }
     }
 
     private void expectSuccess() {

@@ -56,6 +56,9 @@ public final class HealthMonitor implements ClusterHealth {
     /** The interval at which Pekko's connections are reopened to a node that responds only on its replication port. */
     private static final long RECONNECT_NANOS = Duration.ofSeconds(5).toNanos();
 
+    /** How long a report of starvation explains the silence that follows it. No report of recovery crosses a broken link. */
+    private static final long STARVED_SILENCE_NANOS = Duration.ofSeconds(30).toNanos();
+
     /** See {@link #gracePeriodOf}. It ends, because a starved node may also have a closed cluster port. */
     private static final Duration GRACE_WHILE_HEARD = Duration.ofSeconds(60);
 
@@ -106,6 +109,10 @@ public final class HealthMonitor implements ClusterHealth {
 
     /** See {@link #isStarved}. A node stays in the set while it is silent, until it is no longer a member. */
     private final Set<NodeId> starved = ConcurrentHashMap.newKeySet();
+
+    /** When each starved node was last heard, if it has been lost since, and its silence is still explained. */
+    @GuardedBy("this")
+    private final Map<NodeId, Long> silentlyStarved = new HashMap<>();
 
     @GuardedBy("this")
     private final Starvation starvation = new Starvation();
@@ -338,6 +345,7 @@ public final class HealthMonitor implements ClusterHealth {
         var peer = new Peer(peerProcess, heartbeat);
         heardAt.put(node, nanos.getAsLong());
         justLost.remove(node);
+        silentlyStarved.remove(node);
         closed.remove(node);
         lastSenders.put(node, peerProcess);
         setStarved(node, heartbeat.isStarved());
@@ -360,6 +368,9 @@ public final class HealthMonitor implements ClusterHealth {
     /** The connection from a node has timed out, or has stayed closed for the grace period. */
     public synchronized void lost(NodeId node) {
         if (peers.remove(node) != null) {
+            if (isStarved(node)) {
+                silentlyStarved.put(node, heardAt.get(node));
+            }
             justLost.put(node, heardAt.remove(node));
             evaluate();
         }
@@ -476,9 +487,16 @@ public final class HealthMonitor implements ClusterHealth {
         var known = evidence.nodes();
         starved.retainAll(known);
         lastSenders.keySet().retainAll(known);
-        var suspected = new HashMap<>(evidence.isolated(justLost.keySet(), starved));
+        silentlyStarved.values().removeIf(heard -> now - heard > STARVED_SILENCE_NANOS);
+        var excused = new HashSet<>(starved);
+        excused.retainAll(peers.keySet());
+        excused.addAll(silentlyStarved.keySet());
+        if (isStarved(self)) {
+            excused.add(self);
+        }
+        var suspected = new HashMap<>(evidence.isolated(justLost.keySet(), excused));
         evidence.removal(distant).ifPresent(removal -> suspected.put(self, removal));
-        isReviewDue = !suspected.isEmpty();
+        isReviewDue = !suspected.isEmpty() || !silentlyStarved.isEmpty();
         networkFaults = lasting(suspected, now);
         update(members, evidence, now);
     }

@@ -29,7 +29,7 @@
  *
  * <p><b>Starved is not broken.</b> A node that lacks CPU time says so in its heartbeats ({@code Starvation}). Timeouts between
  * it and other nodes are then longer, its broken links and its slow fsyncs are no faults, and no member whose heartbeats
- * arrive is removed.
+ * arrive is removed. A link that stays silent for 30 s counts as broken at an end that is not starved.
  *
  * <p>Two dependencies on Pekko Cluster remain. A node that starts must join before Cluster Sharding starts its
  * replicas. And the singleton runs on the oldest member, so an unhealthy node passes the singleton on by leaving and

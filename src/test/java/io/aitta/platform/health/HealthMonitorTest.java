@@ -293,6 +293,21 @@ class HealthMonitorTest {
     }
 
     @Test
+    void aLinkThatBreaksWhileItsNodesAreStarvedIsBlamedAfterTheyHaveRecovered() {
+        nodes.forEach(node -> node.delayMillis = 300);
+        pass(2);
+        replicationCut.add(Set.of(n2, n3));
+        pass(2);
+        nodes.forEach(node -> node.delayMillis = 10);
+        pass(20);
+        assertThat(n3.faultOf(n3)).isEmpty();
+
+        pass(20);
+        assertThat(nodes).allSatisfy(node -> assertThat(node.faultOf(n3)).contains(Kind.ISOLATED));
+        assertThat(n2.faultOf(n2)).isEmpty();
+    }
+
+    @Test
     void onePauseIsNotStarvation() {
         n1.health.delayed(Duration.ofMinutes(1).toNanos());
         assertThat(n1.health.isStarved(n1.id)).isFalse();

@@ -19,7 +19,7 @@ export interface CallSettings {
   place?: [table: string, key: Buffer];
   /** That of the request's header, which makes a write safe to retry. */
   requestId?: string;
-  /** Whether the application repeats a write, whose earlier call may have been applied. */
+  /** Whether an earlier attempt at a write may have been applied. `call` keeps it up to date. */
   isRepeated?: boolean;
 }
 
@@ -55,7 +55,6 @@ export class Connection {
     // Encoded at once, because the caller may reuse its buffers.
     const encoded = method.encode(request);
     const backoff = new Backoff(timeoutMs, this.lifetime, signal);
-    let mayHaveHappened = settings.isRepeated ?? false;
     let failure: Failure | undefined;
     for (;;) {
       this.lifetime.throwIfAborted(signal);
@@ -76,10 +75,10 @@ export class Connection {
       this.#discovery.pollSoon();
       if (!method.isIdempotent && !requestId && !outcome.wasHarmless) throw outcome.toOutcomeUnknown();
       // With an id, even a node's error can follow a batch that was applied in part.
-      mayHaveHappened ||= requestId !== undefined;
+      settings.isRepeated ||= requestId !== undefined;
       if (!(await backoff.pause())) break;
     }
-    const isDecided = failure.isRejection && (!mayHaveHappened || 'final' in failure.metadata);
+    const isDecided = failure.isRejection && (!settings.isRepeated || 'final' in failure.metadata);
     throw method.isIdempotent || isDecided ? failure.toError() : failure.toOutcomeUnknown(requestId);
   }
 

@@ -1,5 +1,6 @@
 // Converts the parts of responses to the package's types.
 import { isUtf8 } from 'node:buffer';
+import type { CallSettings } from './connection.js';
 import { BatchError, OutcomeUnknownError, RedisError, RejectedError, UnavailableError, type AittaError } from './errors.js';
 import { KeyError_Kind, ValueType, type KeyError, type ScanEntry } from './generated/aitta/v1/kv.js';
 import { RedisReply_Kind as Kind, type RedisReply as ReplyMessage } from './generated/aitta/v1/redis.js';
@@ -23,18 +24,23 @@ export function entry(found: ScanEntry): Entry {
 }
 
 /** The result of each item of a batch. Throws a BatchError if an item has an error. */
-export function batch<Item extends { error?: KeyError }, T>(items: Item[], result: (item: Item) => T): T[] {
+export function batch<Item extends { error?: KeyError }, T>(items: Item[], result: (item: Item) => T, attempts?: CallSettings): T[] {
   const errors = items.flatMap(({ error }) => error ?? []);
   if (errors.length === 0) return items.map(result);
   const first = keyError(errors[0]);
   const failure = new BatchError(`${errors.length} of ${items.length} keys have failed, the first with ${first.message}`, first.reason);
-  failure.results = items.map((item) => (item.error ? keyError(item.error) : result(item)));
+  failure.results = items.map((item) => (item.error ? keyError(item.error, attempts) : result(item)));
   throw failure;
 }
 
-export function keyError({ kind, reason, message, metadata }: KeyError): AittaError {
-  const Class = kind === KeyError_Kind.REJECTED ? RejectedError : kind === KeyError_Kind.UNAVAILABLE ? UnavailableError : OutcomeUnknownError;
-  return new Class(`${reason}: ${message}`, reason, metadata);
+/** Only a final rejection rules out that an earlier attempt was applied. */
+export function keyError({ kind, reason, message, metadata }: KeyError, { requestId = '', isRepeated }: CallSettings = {}): AittaError {
+  const text = `${reason}: ${message}`;
+  if (!isRepeated || 'final' in metadata) {
+    if (kind === KeyError_Kind.REJECTED) return new RejectedError(text, reason, metadata);
+    if (kind === KeyError_Kind.UNAVAILABLE) return new UnavailableError(text, reason, metadata);
+  }
+  return Object.assign(new OutcomeUnknownError(text, reason, metadata), { requestId });
 }
 
 /** Decoding would replace the bytes that are not UTF-8. */

@@ -14,6 +14,10 @@ interface TableResponse {
   header?: ResponseHeader;
 }
 
+function writeSettings({ signal, requestId }: WriteOptions): CallSettings {
+  return { signal, requestId: requestId ?? randomUUID(), isRepeated: requestId !== undefined };
+}
+
 /** Sends the calls of one table: it adds the table's name, the consistency and the header. `key` only chooses the node. */
 export class TableScope {
   readonly #positions: Positions;
@@ -38,10 +42,21 @@ export class TableScope {
     method: Method<Request, Response>,
     key: Buffer | undefined,
     request: NoInfer<Request>,
-    { signal, requestId }: WriteOptions,
+    options: WriteOptions,
     mayRead = false,
   ): Promise<Response> {
-    return this.#call(method, key, request, mayRead, { signal, requestId: requestId ?? randomUUID(), isRepeated: requestId !== undefined });
+    return this.#call(method, key, request, mayRead, writeSettings(options));
+  }
+
+  /** A write whose items can fail one by one. What such an error means depends on the `attempts`. */
+  async writeBatch<Request, Response extends TableResponse>(
+    method: Method<Request, Response>,
+    key: Buffer | undefined,
+    request: NoInfer<Request>,
+    options: WriteOptions,
+  ): Promise<Response & { attempts: CallSettings }> {
+    const attempts = writeSettings(options);
+    return { ...(await this.#call(method, key, request, false, attempts)), attempts };
   }
 
   async #call<Request, Response extends TableResponse>(

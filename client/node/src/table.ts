@@ -112,15 +112,15 @@ export class Table {
   async multiSet(entries: Iterable<readonly [Data, Data]>, options?: WriteOptions & TtlOption): Promise<bigint[]> {
     const checked = requests.ttlOptions(options);
     const request = { entries: requests.pairs(entries, 'the entries').map(([key, value]) => ({ key, value, timeToLiveMillis: checked.ttlMs })) };
-    const { writes } = await this.#scope.write(Kv.multiSet, request.entries[0]?.key, request, checked);
-    return results.batch(writes, (write) => write.version);
+    const { writes, attempts } = await this.#scope.writeBatch(Kv.multiSet, request.entries[0]?.key, request, checked);
+    return results.batch(writes, (write) => write.version, attempts);
   }
 
   /** Returns whether each key existed. The batch is not atomic, and throws BatchError if some keys fail. */
   async multiDelete(keys: Data[], options?: WriteOptions): Promise<boolean[]> {
     const request = { keys: requests.keys(keys, 'the keys') };
-    const { deletes } = await this.#scope.write(Kv.multiDelete, request.keys[0], request, requests.writeOptions(options));
-    return results.batch(deletes, (each) => each.existed);
+    const { deletes, attempts } = await this.#scope.writeBatch(Kv.multiDelete, request.keys[0], request, requests.writeOptions(options));
+    return results.batch(deletes, (each) => each.existed, attempts);
   }
 
   /** Atomically runs `then` if all compares hold, and else `otherwise`. */

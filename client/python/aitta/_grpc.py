@@ -9,7 +9,7 @@ import os
 import threading
 from collections import deque
 from contextlib import suppress
-from typing import Protocol
+from typing import Any, Protocol
 from urllib.parse import unquote
 
 from google.protobuf.message import DecodeError
@@ -49,6 +49,14 @@ class Transport(Protocol):
     def abort(self) -> None: ...
 
 
+class _H2Connection(H2Connection):
+    def _receive_goaway_frame(self, frame: Any) -> tuple[list[Any], list[events.Event]]:
+        """h2 would reject all further frames, although the calls that the peer has begun go on (RFC 9113, section 6.8)."""
+        event = events.ConnectionTerminated()
+        event.last_stream_id = frame.last_stream_id
+        return [], [event]
+
+
 class Call:
     """A call with one request. `changed` is set when it has a new message, or has ended."""
 
@@ -82,6 +90,7 @@ class Connection:
         # Reentrant, because a failed write closes the connection.
         self.lock = threading.RLock()
         self.closed_because: str | None = None
+        self._is_draining = False
         self._pid = os.getpid()
         self._changed = changed
         self._capacity = 0
@@ -95,7 +104,7 @@ class Connection:
         self._pseudo_headers = [
             (b":method", b"POST"),
             (b":scheme", b"https" if has_tls else b"http"),
-            (b":authority", authority.encode("idna")),
+            (b":authority", authority.encode()),
         ]
         # The headers are few and fixed, and checking them would cost much of a call's time.
         configuration = H2Configuration(
@@ -104,7 +113,7 @@ class Connection:
             validate_inbound_headers=False,
             normalize_inbound_headers=False,
         )
-        self._h2 = H2Connection(configuration)
+        self._h2 = _H2Connection(configuration)
         settings = {SettingCodes.ENABLE_PUSH: 0, SettingCodes.INITIAL_WINDOW_SIZE: _STREAM_WINDOW}
         self._h2.local_settings = Settings(client=True, initial_values=settings)
 
@@ -112,8 +121,12 @@ class Connection:
         """Whether this process is a fork of the one that has connected. It must touch neither the socket nor the lock."""
         return self._pid != os.getpid()
 
+    def is_open(self) -> bool:
+        """False also after a GOAWAY, while the last calls complete."""
+        return self.closed_because is None and not self._is_draining
+
     def has_room(self) -> bool:
-        return self.closed_because is None and len(self._calls) < self._capacity
+        return self.is_open() and len(self._calls) < self._capacity
 
     def is_idle(self) -> bool:
         return not self._calls
@@ -249,7 +262,7 @@ class Connection:
         elif isinstance(event, events.ConnectionTerminated):
             for unread in [call for number, call in self._calls.items() if number > (event.last_stream_id or 0)]:
                 self._end(unread, Failure("UNAVAILABLE", "the node has closed the connection", was_sent=False))
-            self.close("the node has closed the connection")
+            self._is_draining = True
 
     def _upload(self, call: Call) -> None:
         self._uploads.add(call)
@@ -277,6 +290,8 @@ class Connection:
     def _flush(self) -> None:
         if self._transport and self.closed_because is None and (data := self._h2.data_to_send()):
             self._transport.write(data)
+        if self._is_draining and self.is_idle():
+            self.close("the node has closed the connection")
 
 
 def _failure_in(trailers: dict[bytes, bytes]) -> Failure | None:

@@ -9,8 +9,8 @@ from .v1 import kv_pb2
 from .v1.redis_pb2 import RedisReply
 
 
-def batch_results(items: Sequence[Any], results: list[Any], request_id: str = "") -> list[Any]:
-    """Returns the results, unless an item of the response has an error."""
+def batch_results(items: Sequence[Any], results: list[Any], request_id: str = "", is_repeated: bool = False) -> list[Any]:
+    """Returns the results, unless an item of the response has an error. For `is_repeated`, see `Failure.of_write`."""
     failed = [index for index, item in enumerate(items) if item.HasField("error")]
     if not failed:
         return results
@@ -20,6 +20,8 @@ def batch_results(items: Sequence[Any], results: list[Any], request_id: str = ""
             error.KIND_REJECTED: errors.RejectedError,
             error.KIND_UNAVAILABLE: errors.UnavailableError,
         }.get(error.kind, errors.OutcomeUnknownError)
+        if is_repeated and "final" not in error.metadata:
+            kind = errors.OutcomeUnknownError
         results[index] = kind(f"{error.reason}: {error.message}", error.reason, error.metadata)
         if kind is errors.OutcomeUnknownError:
             results[index].request_id = request_id

@@ -5,7 +5,8 @@ import math
 import os
 import secrets
 from collections.abc import Callable
-from typing import Any, NamedTuple, Protocol
+from dataclasses import dataclass
+from typing import Any, Protocol
 
 from .. import _aio_runtime as runtime
 from .._methods import METHODS
@@ -26,8 +27,12 @@ _MAX_REFRESH = 30.0
 _REPEAT_WRITES_FOR = 300.0
 
 
-class Write(NamedTuple):
-    """A request that changes something. Without a `request_id`, it is repeated only if it cannot have happened."""
+@dataclass
+class Write:
+    """A request that changes something. Without a `request_id`, it is repeated only if it cannot have happened.
+
+    is_repeated: whether an earlier attempt may have been applied. `Cluster.call` keeps it up to date.
+    """
 
     request_id: str = ""
     is_repeated: bool = False
@@ -53,6 +58,7 @@ class Cluster:
         self._network, self._is_wanted = network, is_wanted
         self._pid = os.getpid()
         self._is_stale = True
+        self._calls: set[object] = set()
 
     def is_inherited(self) -> bool:
         return self._pid != os.getpid()
@@ -102,10 +108,26 @@ class Cluster:
         before_attempt: Callable[[], None] | None = None,
     ) -> Any:
         """Makes attempts for `limit` seconds, by default the client's timeout. The first goes to the primary of the key."""
-        begun, limit = now(), self.timeout if limit is None else limit
+        self._calls.add(call := object())
+        try:
+            return await self._repeat(method, request, key, write, self.timeout if limit is None else limit, attempt_limit, before_attempt)
+        finally:
+            self._calls.remove(call)
+
+    async def _repeat(
+        self,
+        method: str,
+        request: Any,
+        key: bytes | None,
+        write: Write | None,
+        limit: float,
+        attempt_limit: float,
+        before_attempt: Callable[[], None] | None,
+    ) -> Any:
+        begun = now()
         last_start = begun + (min(limit, _REPEAT_WRITES_FOR) if write else limit)
         backoff, tried = Backoff(limit), set[Node]()
-        reported, is_repeated = None, bool(write and write.is_repeated)
+        reported = None
         while True:
             deadline = min(begun + limit, now() + attempt_limit)
             try:
@@ -127,8 +149,9 @@ class Cluster:
             if may_repeat:
                 await self.closed.wait(min(backoff.next_pause() or 0, last_start - now()))
             if not may_repeat or now() >= last_start:
-                raise reported.of_write(write.request_id, is_repeated) if write else reported.of_read()
-            is_repeated |= may_have_happened
+                raise reported.of_write(write.request_id, write.is_repeated) if write else reported.of_read()
+            if write:
+                write.is_repeated |= may_have_happened
 
     def notice(self, epoch: int) -> None:
         if epoch > self.nodes.routes.epoch:
@@ -145,7 +168,16 @@ class Cluster:
                 await self.closed.wait(_MIN_REFRESH)
         finally:
             if not self.is_inherited():
-                await self.close()
+                try:
+                    await self._await_cleanups()
+                finally:
+                    await self.close()
+
+    async def _await_cleanups(self) -> None:
+        """The end of an event loop cancels all tasks at once, and their `finally` blocks may still make calls."""
+        deadline, pause = now() + self.timeout, 0.0
+        while self._is_wanted() and not await self.closed.wait(pause) and self._calls and now() < deadline:
+            pause = 0.01
 
     async def _refresh(self) -> None:
         try:

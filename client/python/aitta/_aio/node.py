@@ -106,7 +106,7 @@ class Node:
         return None
 
     def is_connected(self) -> bool:
-        return any(connection.closed_because is None for connection in self._connections)
+        return any(connection.is_open() for connection in self._connections)
 
     def forget_lost_connections(self) -> bool:
         """Returns whether there were any."""
@@ -128,7 +128,8 @@ class Node:
 
     async def _connect(self) -> None:
         try:
-            if len(self._connections) < _MAX_CONNECTIONS and (connection := await self._open_any()):
+            count = sum(connection.is_open() for connection in self._connections)
+            if count < _MAX_CONNECTIONS and (connection := await self._open_any()):
                 self._connections.append(connection)
                 self._pause = 0
                 if self._is_closed:
@@ -154,7 +155,7 @@ class Node:
 
     async def _open(self, endpoint: Endpoint, name: str) -> Connection:
         network, settled = self._network, runtime.Event()
-        connection = Connection(str(Endpoint(name, endpoint.port)), network.tls is not None, settled)
+        connection = Connection(str(Endpoint(name.encode("idna").decode(), endpoint.port)), network.tls is not None, settled)
         try:
             await runtime.connect(connection, partial(network.dial, endpoint), network.tls, name)
             await settled.wait(CONNECT_TIMEOUT)

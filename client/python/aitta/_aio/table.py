@@ -20,6 +20,13 @@ from .lock import Election, Lease, hold
 from .watch import Watch
 
 
+def _identify(request: Any, request_id: str | None) -> Write:
+    if request_id is not None and not text("request_id", request_id):
+        raise ValueError("request_id is empty; leave it out unless you repeat a write")
+    request.header.request_id = request_id or secrets.token_urlsafe(16)
+    return Write(request.header.request_id, is_repeated=request_id is not None)
+
+
 class Table:
     """The keys of a table. Get one from `Client.table`.
 
@@ -49,10 +56,7 @@ class Table:
         return response
 
     async def _write(self, method: str, request: Any, request_id: str | None) -> Any:
-        if request_id is not None and not text("request_id", request_id):
-            raise ValueError("request_id is empty; leave it out unless you repeat a write")
-        request.header.request_id = request_id or secrets.token_urlsafe(16)
-        return await self._call(method, request, Write(request.header.request_id, is_repeated=request_id is not None))
+        return await self._call(method, request, _identify(request, request_id))
 
     async def get(self, key: Data) -> kv.GetResponse | None:
         """The key's `value`, `version` and `remaining_millis`; None if the key is missing."""
@@ -163,14 +167,16 @@ class Table:
         request, lifetime = kv.MultiSetRequest(), time_to_live(ttl)
         for key, value in entries.items():
             request.entries.add(key=encode(key), value=encode(value), time_to_live_millis=lifetime)
-        writes = (await self._write("MultiSet", request, request_id)).writes
-        return batch_results(writes, [write.version for write in writes], request.header.request_id)
+        batch = _identify(request, request_id)
+        writes = (await self._call("MultiSet", request, batch)).writes
+        return batch_results(writes, [write.version for write in writes], batch.request_id, batch.is_repeated)
 
     async def multi_delete(self, keys: Iterable[Data], *, request_id: str | None = None) -> list[bool]:
         """Returns whether each key existed. The batch is not atomic, and raises BatchError if some keys fail."""
         request = kv.MultiDeleteRequest(keys=encode_all(keys))
-        deletes = (await self._write("MultiDelete", request, request_id)).deletes
-        return batch_results(deletes, [delete.existed for delete in deletes], request.header.request_id)
+        batch = _identify(request, request_id)
+        deletes = (await self._call("MultiDelete", request, batch)).deletes
+        return batch_results(deletes, [delete.existed for delete in deletes], batch.request_id, batch.is_repeated)
 
     async def transaction(
         self,

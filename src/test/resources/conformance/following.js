@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';
 import { connect, OutcomeUnknownError } from 'aitta-client';
 import { AdminDefinition, NodeState, Role } from './node_modules/aitta-client/dist/generated/aitta/v1/admin.js';
-import { KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
+import { KeyError_Kind, KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
 import { slotOf } from './node_modules/aitta-client/dist/routes.js';
 
 const VECTORS = JSON.parse(readFileSync(new URL('routing.json', import.meta.url), 'utf8'));
@@ -155,6 +155,22 @@ describe('a client', { concurrency: true }, () => {
     const error = await table.increment('n').catch((thrown) => thrown);
     ok(error instanceof OutcomeUnknownError);
     deepEqual(nodes.map((node) => requestsOf(node, 'increment').map(({ header }) => header.requestId)), [[error.requestId], [error.requestId]]);
+  });
+
+  it('takes only a final rejection of a key for proof after an attempt with an unknown outcome', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    const table = (await clientOf(t, node.address)).table();
+    const items = [{}, { final: 'true' }].map((metadata) => ({ error: { kind: KeyError_Kind.REJECTED, metadata } }));
+    let failures = 0;
+    node.handlers.multiSet = node.handlers.multiDelete = () => (failures-- > 0 ? fail(grpc.status.UNAVAILABLE) : { writes: items, deletes: items });
+    for (const write of [() => table.multiSet([['a', ''], ['b', '']]), () => table.multiDelete(['a', 'b'])]) {
+      failures = 0;
+      deepEqual((await write().catch(({ results }) => results)).map(({ name }) => name), ['RejectedError', 'RejectedError']);
+      failures = 1;
+      const [open, final] = await write().catch(({ results }) => results);
+      deepEqual([open.name, final.name], ['OutcomeUnknownError', 'RejectedError']);
+      equal(open.requestId, node.requests.findLast(({ method }) => method.startsWith('multi')).header.requestId);
+    }
   });
 
   it('does not repeat the drop of a table that may have happened', LIMIT, async (t) => {

@@ -30,6 +30,7 @@ class MockNode(grpc.GenericRpcHandler):
 
     def __init__(self, topology):
         self.topology, self.failures, self.requests, self.has_seen_token = topology, [], [], False
+        self.handlers = {}
         self.server = grpc.server(ThreadPoolExecutor(4), [self])
         self.port = self.server.add_insecure_port("127.0.0.1:0")
         self.server.start()
@@ -49,6 +50,8 @@ class MockNode(grpc.GenericRpcHandler):
         self.requests.append(request)
         if self.failures:
             context.abort(self.failures.pop(0), "planned")
+        if method in self.handlers:
+            return self.handlers[method]().SerializeToString()
         header = kv.ResponseHeader(epoch=self.topology.epoch, positions=[kv.Position(partition=3, index=41, table_epoch=1)])
         return (kv.SetResponse(header=header, version=self.port) if method == "Set" else kv.GetResponse()).SerializeToString()
 
@@ -198,6 +201,55 @@ class Following(unittest.TestCase):
         with self.assertRaises(aitta.OutcomeUnknownError) as unknown:
             self.table("dead.test:1,n1.test:1").set("k", "v")
         self.assertEqual([kv.SetRequest.FromString(sent).header.request_id for sent in node.requests], [unknown.exception.request_id] * 2)
+
+    def test_a_later_rejection_of_a_key_proves_nothing_unless_it_is_final(self):
+        node = self.start("n1.test:1", admin.Topology())
+        items = [{"error": {"kind": "KIND_REJECTED", "metadata": metadata}} for metadata in ({}, {"final": "true"})]
+        node.handlers = {"MultiSet": lambda: kv.MultiSetResponse(writes=items), "MultiDelete": lambda: kv.MultiDeleteResponse(deletes=items)}
+        table = self.table("n1.test:1")
+        for write in table.multi_set, table.multi_delete:
+            for node.failures, first in ([], aitta.RejectedError), ([grpc.StatusCode.UNAVAILABLE], aitta.OutcomeUnknownError):
+                with self.assertRaises(aitta.BatchError) as batch:
+                    write({"a": "", "b": ""})
+                self.assertEqual([type(result) for result in batch.exception.results], [first, aitta.RejectedError])
+
+    def test_a_call_completes_after_a_goaway_and_the_next_has_a_new_connection(self):
+        old = self.start("n1.test:1", admin.Topology())
+
+        def stop_gracefully():
+            self.start("n1.test:1", admin.Topology())
+            old.server.stop(60)
+            time.sleep(0.3)
+            return admin.Topology()
+
+        old.handlers["DropTable"] = stop_gracefully
+        with aitta.Client("n1.test:1", timeout=60) as client:
+            client.drop_table("t")
+            self.assertEqual(self.served_by(client.table()), "n1.test:1")
+
+    def test_a_name_may_have_a_label_of_full_length(self):
+        name = "n" * 63 + ":1"
+        self.start(name, admin.Topology())
+        self.assertEqual(self.served_by(self.table(name)), name)
+
+    def test_tasks_can_write_while_the_end_of_the_event_loop_cancels_them(self):
+        node = self.start("n1.test:1", admin.Topology())
+        versions, tasks = [], []
+
+        async def work(table):
+            try:
+                await asyncio.Future()
+            finally:
+                versions.extend([(await table.set("k", "")).version for _ in range(2)])
+
+        async def main():
+            table = aitta.aio.Client("n1.test:1", timeout=60).table()
+            tasks.extend(asyncio.create_task(work(table)) for _ in range(10))
+            await table.get("k")
+
+        for _ in range(5):  # The tasks are cancelled in random order.
+            asyncio.run(main())
+        self.assertEqual(versions, [node.port] * 100)
 
     def test_a_drop_is_not_repeated(self):
         node = self.start("n1.test:1", admin.Topology())

@@ -18,7 +18,7 @@
   </licenses>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
@@ -54,44 +54,42 @@
     <pekko.http.bom.version>1.3.0</pekko.http.bom.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
-    <pekko.management.version>1.1.1</pekko.management.version>
-    <grpc.version>1.85.1</grpc.version>
-    <netty.version>4.2.21.Final</netty.version>
+    <pekko.management.version>1.2.1</pekko.management.version>
+    <grpc.version>1.86.0</grpc.version>
+    <netty.version>4.2.22.Final</netty.version>
     <!-- The line of releases that gRPC and Pekko gRPC are built for. -->
     <protobuf.version>3.25.9</protobuf.version>
     <!-- With 2.5.252 the file grows without bound: JournalSizeTest, and issue 4387 of H2. -->
-    <h2.version>2.4.240</h2.version>
+    <h2.version>2.6.260</h2.version>
     <postgresql.version>42.7.15</postgresql.version>
-    <rocksdb.version>11.8.1</rocksdb.version>
+    <rocksdb.version>11.14.0</rocksdb.version>
     <luajava.version>4.0.2</luajava.version>
-    <!-- The release that Pekko's jnr-ffi is built for. -->
-    <jffi.version>1.3.13</jffi.version>
-    <!-- The last line of releases that runs on JDK 17. -->
-    <lucene.version>9.12.3</lucene.version>
-    <jackson.version>2.23.0</jackson.version>
-    <aws.version>2.59.7</aws.version>
+    <jffi.version>1.4.7</jffi.version>
+    <lucene.version>10.6.1</lucene.version>
+    <jackson.version>2.23.1</jackson.version>
+    <aws.version>2.61.10</aws.version>
     <jspecify.version>1.0.1</jspecify.version>
     <picocli.version>4.7.7</picocli.version>
-    <jline.version>4.6.0</jline.version>
+    <jline.version>4.7.1</jline.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <logback.version>1.6.8</logback.version>
+    <logback.version>1.6.10</logback.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <micrometer.version>1.18.0</micrometer.version>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
     <!-- The test kit is for JUnit 5. -->
     <junit.version>5.14.5</junit.version>
+    <!-- Releases from 1.10 restrict who may use them. -->
     <jqwik.version>1.9.3</jqwik.version>
     <archunit.version>1.5.1</archunit.version>
     <lincheck.version>3.7</lincheck.version>
-    <!-- The release that Lincheck needs. Pekko's jnr-ffi pulls an older one. -->
-    <asm.version>9.9.1</asm.version>
+    <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <jmh.version>1.37</jmh.version>
     <ycsb.version>0.17.0</ycsb.version>
-    <jedis.version>7.5.3</jedis.version>
+    <jedis.version>8.0.2</jedis.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
-    <jetcd.version>0.8.3</jetcd.version>
+    <jetcd.version>0.8.7</jetcd.version>
   </properties>
 
   <dependencyManagement>
@@ -146,6 +144,8 @@
         <scope>import</scope>
       </dependency>
       <!-- Several libraries pull older releases of these. -->
+      <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version></dependency>
+      <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version><classifier>native</classifier></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-analysis</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-commons</artifactId><version>${asm.version}</version></dependency>
@@ -159,11 +159,11 @@
       <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
       <dependency><groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.8.0-jre</version></dependency>
       <dependency><groupId>com.google.code.gson</groupId><artifactId>gson</artifactId><version>2.15.0</version></dependency>
-      <dependency><groupId>com.google.j2objc</groupId><artifactId>j2objc-annotations</artifactId><version>3.0.0</version></dependency>
-      <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_annotations</artifactId><version>2.53.0</version></dependency>
+      <dependency><groupId>com.google.j2objc</groupId><artifactId>j2objc-annotations</artifactId><version>3.1</version></dependency>
+      <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_annotations</artifactId><version>2.54.0</version></dependency>
       <dependency><groupId>com.typesafe</groupId><artifactId>config</artifactId><version>1.4.10</version></dependency>
-      <dependency><groupId>at.yawk.lz4</groupId><artifactId>lz4-java</artifactId><version>1.14.1</version></dependency>
-      <dependency><groupId>org.checkerframework</groupId><artifactId>checker-qual</artifactId><version>4.4.0</version></dependency>
+      <dependency><groupId>at.yawk.lz4</groupId><artifactId>lz4-java</artifactId><version>1.17.1</version></dependency>
+      <dependency><groupId>org.checkerframework</groupId><artifactId>checker-qual</artifactId><version>4.5.0</version></dependency>
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>${jspecify.version}</version></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>${slf4j.version}</version></dependency>
     </dependencies>
@@ -223,21 +223,21 @@
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId></dependency>
     <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_annotations</artifactId></dependency>
     <dependency><groupId>com.github.ben-manes.caffeine</groupId><artifactId>caffeine</artifactId><version>3.3.1</version></dependency>
-    <dependency><groupId>com.dynatrace.hash4j</groupId><artifactId>hash4j</artifactId><version>0.31.0</version></dependency>
+    <dependency><groupId>com.dynatrace.hash4j</groupId><artifactId>hash4j</artifactId><version>0.32.0</version></dependency>
     <dependency><groupId>at.yawk.lz4</groupId><artifactId>lz4-java</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-csv</artifactId></dependency>
     <dependency><groupId>org.apache.lucene</groupId><artifactId>lucene-core</artifactId><version>${lucene.version}</version></dependency>
     <dependency><groupId>org.apache.lucene</groupId><artifactId>lucene-analysis-common</artifactId><version>${lucene.version}</version></dependency>
     <!-- Regular expressions in JSON paths, which must match in linear time. -->
-    <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.8</version></dependency>
+    <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.9</version></dependency>
     <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>${h2.version}</version></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>${postgresql.version}</version></dependency>
     <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>${rocksdb.version}</version></dependency>
     <!-- Lua 5.1 for scripts: only LuaJava's native libraries, which are called through jffi. -->
     <dependency><groupId>party.iroiro.luajava</groupId><artifactId>lua51-platform</artifactId><version>${luajava.version}</version><classifier>natives-desktop</classifier><scope>runtime</scope></dependency>
-    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version></dependency>
-    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version><classifier>native</classifier><scope>runtime</scope></dependency>
+    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId></dependency>
+    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><classifier>native</classifier><scope>runtime</scope></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>${picocli.version}</version></dependency>
     <dependency><groupId>org.jline</groupId><artifactId>jline</artifactId><version>${jline.version}</version></dependency>
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>${hdrhistogram.version}</version></dependency>
@@ -334,15 +334,15 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <id>enforce</id>
             <goals><goal>enforce</goal></goals>
             <configuration>
               <rules>
-                <requireJavaVersion><version>[17,)</version></requireJavaVersion>
-                <requireMavenVersion><version>[3.8,)</version></requireMavenVersion>
+                <requireJavaVersion><version>[25,)</version></requireJavaVersion>
+                <requireMavenVersion><version>[3.10,)</version></requireMavenVersion>
                 <dependencyConvergence/>
                 <bannedDependencies>
                   <message>Tests use JUnit. Remove or exclude the dependency on ScalaTest.</message>
@@ -356,10 +356,9 @@
       <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <!-- Later releases need Maven 3.9. -->
-        <version>3.10.3</version>
+        <version>5.1.14</version>
         <configuration>
-          <protocVersion>${protobuf.version}</protocVersion>
+          <protoc>${protobuf.version}</protoc>
           <outputDirectory>${project.build.directory}/generated-sources/proto</outputDirectory>
           <sourceDirectories><directory>${project.basedir}/src/main/proto</directory></sourceDirectories>
           <!-- Pekko's generator takes its java from the PATH. -->
@@ -369,27 +368,27 @@
           <importDependencies>
             <dependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId><version>${grpc.version}</version></dependency>
           </importDependencies>
-          <binaryMavenPlugins>
-            <binaryMavenPlugin>
+          <plugins>
+            <plugin kind="binary-maven">
               <groupId>io.grpc</groupId>
               <artifactId>protoc-gen-grpc-java</artifactId>
               <version>${grpc.version}</version>
               <options>@generated=omit</options>
-            </binaryMavenPlugin>
+            </plugin>
             <!--
               The service interfaces. pekko-grpc-maven-plugin runs the same generator, but it rewrites all files in
               every build, and cannot import google/api/annotations.proto from a dependency. This jar is executable.
               A jvmMavenPlugin fails, because Scala's jar names are no valid module names.
             -->
-            <binaryMavenPlugin>
+            <plugin kind="binary-maven">
               <groupId>org.apache.pekko</groupId>
               <artifactId>pekko-grpc-codegen_2.12</artifactId>
               <version>${pekko.grpc.version}</version>
               <classifier>assembly</classifier>
               <type>jar</type>
               <options>language=Java,generate_client=false</options>
-            </binaryMavenPlugin>
-          </binaryMavenPlugins>
+            </plugin>
+          </plugins>
         </configuration>
         <executions>
           <execution><goals><goal>generate</goal></goals></execution>
@@ -405,7 +404,7 @@
               <javaEnabled>false</javaEnabled>
               <pythonStubsEnabled>true</pythonStubsEnabled>
               <outputDirectory>${project.build.directory}/python-messages</outputDirectory>
-              <binaryMavenPlugins combine.self="override"/>
+              <plugins combine.self="override"/>
               <registerAsCompilationRoot>false</registerAsCompilationRoot>
               <outputDescriptorFile>${project.build.directory}/api-comments.binpb</outputDescriptorFile>
               <outputDescriptorIncludeSourceInfo>true</outputDescriptorIncludeSourceInfo>
@@ -435,11 +434,11 @@
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
-        <version>2.44.5</version>
+        <version>3.12.0</version>
         <configuration>
           <java>
             <includes><include>src/*/java/**/*.java</include></includes>
-            <palantirJavaFormat><version>2.67.0</version></palantirJavaFormat>
+            <palantirJavaFormat><version>2.103.0</version></palantirJavaFormat>
             <removeUnusedImports/>
           </java>
         </configuration>
@@ -447,7 +446,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.7.0</version>
         <configuration>
           <redirectTestOutputToFile>${aitta.quiet}</redirectTestOutputToFile>
           <statelessTestsetInfoReporter><disable>${aitta.quiet}</disable></statelessTestsetInfoReporter>
@@ -527,7 +526,7 @@
         <!-- The distribution's NOTICE. RELEASING.md says what to do when this rejects a dependency. -->
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>license-maven-plugin</artifactId>
-        <version>2.7.1</version>
+        <version>2.11.1</version>
         <executions>
           <execution>
             <id>notice</id>
@@ -591,7 +590,7 @@
         <!-- Tests that start real node processes (multijvm/): they need the packaged classes. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.7.0</version>
         <configuration>
           <redirectTestOutputToFile>${aitta.quiet}</redirectTestOutputToFile>
           <statelessTestsetInfoReporter><disable>${aitta.quiet}</disable></statelessTestsetInfoReporter>
@@ -629,7 +628,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.4.0</version>
+            <version>3.5.0</version>
             <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
           <plugin>

@@ -83,7 +83,7 @@ final class IncomingFile implements AutoCloseable {
             // No client reads these rows yet, and a transfer that sees later runs of a load only sends them early.
             // So the rows can keep the
             // sequence number 0, which saves the compaction that would otherwise reset their sequence numbers.
-            options.setMoveFiles(true).setSnapshotConsistency(false).setWriteGlobalSeqno(false);
+            options.setMoveFiles(true).setSnapshotConsistency(false);
             engine.db().ingestExternalFile(List.of(path.toString()), options);
         }
     }

@@ -11,10 +11,12 @@ import java.util.Map;
 import java.util.Optional;
 import org.apache.lucene.codecs.CodecUtil;
 import org.apache.lucene.index.DirectoryReader;
+import org.apache.lucene.index.IndexFormatTooOldException;
 import org.apache.lucene.index.SegmentInfos;
 import org.apache.lucene.store.IOContext;
 import org.apache.lucene.store.NIOFSDirectory;
 import org.apache.lucene.store.NoLockFactory;
+import org.apache.lucene.util.Version;
 
 /** Reads and verifies the last commit of an index, and encodes what Aitta records in it. */
 final class Commits {
@@ -46,7 +48,7 @@ final class Commits {
             if (!DirectoryReader.indexExists(directory)) {
                 return Optional.empty();
             }
-            var segments = SegmentInfos.readLatestCommit(directory);
+            var segments = SegmentInfos.readLatestCommit(directory, Version.LATEST.major);
             var commit = IndexCommit.parseFrom(
                     Base64.getDecoder().decode(segments.getUserData().getOrDefault(USER_DATA, "")));
             if (commit.getFormat() != FORMAT || !commit.getName().equals(name)) {
@@ -58,6 +60,9 @@ final class Commits {
                 }
             }
             return Optional.of(commit);
+        } catch (IndexFormatTooOldException ofEarlierLucene) {
+            // Its tokenizer and stemmers may have made other terms of the same text.
+            return Optional.empty();
         }
     }
 

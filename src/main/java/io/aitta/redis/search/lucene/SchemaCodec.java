@@ -8,11 +8,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.lucene.codecs.KnnVectorsFormat;
-import org.apache.lucene.codecs.lucene912.Lucene912Codec;
+import org.apache.lucene.codecs.lucene104.Lucene104Codec;
 import org.apache.lucene.codecs.lucene99.Lucene99HnswVectorsFormat;
 
 /** Lucene's default codec, with the algorithm and the parameters that a schema has for each vector field. */
-public final class SchemaCodec extends Lucene912Codec {
+public final class SchemaCodec extends Lucene104Codec {
     private static final KnnVectorsFormat FLAT = new FlatVectors();
 
     private final Map<String, KnnVectorsFormat> graphs = new HashMap<>();

@@ -10,6 +10,7 @@ import org.apache.lucene.search.Query;
 import org.apache.lucene.search.QueryVisitor;
 import org.apache.lucene.search.ScoreMode;
 import org.apache.lucene.search.Scorer;
+import org.apache.lucene.search.ScorerSupplier;
 import org.apache.lucene.search.TwoPhaseIterator;
 import org.apache.lucene.search.Weight;
 import org.jspecify.annotations.Nullable;
@@ -45,11 +46,11 @@ final class CheckedQuery extends Query {
         var inner = searcher.createWeight(searcher.rewrite(candidates), ScoreMode.COMPLETE_NO_SCORES, 1);
         return new ConstantScoreWeight(this, boost) {
             @Override
-            public @Nullable Scorer scorer(LeafReaderContext segment) throws IOException {
+            public @Nullable ScorerSupplier scorerSupplier(LeafReaderContext segment) throws IOException {
                 var scorer = inner.scorer(segment);
                 return scorer == null
                         ? null
-                        : new ConstantScoreScorer(this, score(), mode, checked(scorer, checks.in(segment)));
+                        : new DefaultScorerSupplier(new ConstantScoreScorer(score(), mode, checked(scorer, checks.in(segment))));
             }
 
             @Override

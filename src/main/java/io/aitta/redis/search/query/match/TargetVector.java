@@ -91,16 +91,16 @@ final class TargetVector {
             return doc -> Double.NaN;
         }
         boolean isEuclidean = field.vector().metric() == Metric.L2;
+        var docs = vectors.iterator();
         return doc -> {
-            if ((vectors.docID() < doc ? vectors.advance(doc) : vectors.docID()) != doc) {
+            if ((docs.docID() < doc ? docs.advance(doc) : docs.docID()) != doc) {
                 return Double.NaN;
             }
             if (doc % 64 == 0) {
                 budget.checkTime();
             }
-            return isEuclidean
-                    ? VectorUtil.squareDistance(elements, vectors.vectorValue())
-                    : 1 - VectorUtil.dotProduct(elements, vectors.vectorValue());
+            float[] vector = vectors.vectorValue(docs.index());
+            return isEuclidean ? VectorUtil.squareDistance(elements, vector) : 1 - VectorUtil.dotProduct(elements, vector);
         };
     }
 }

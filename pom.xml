@@ -27,7 +27,7 @@
       Only a JVM on Linux knows the option for huge pages.
       Each load of a TLS key puts it into a key store in memory, whose default of 10,000 rounds of hashing is slow without C2.
     -->
-    <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4 -Dkeystore.pkcs12.keyPbeIterationCount=1</aitta.test.jvm>
+    <aitta.test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4 -Dkeystore.pkcs12.keyPbeIterationCount=1</aitta.test.jvm>
     <!-- The nodes of *IT classes have the threads of this many cores, as on a real server. With -1, those of this machine. -->
     <aitta.cores>16</aitta.cores>
     <!-- The JVMs for *Test classes, many of which wait more than they compute. -->
@@ -401,6 +401,7 @@
             <phase>generate-test-resources</phase>
             <goals><goal>generate</goal></goals>
             <configuration>
+              <incrementalCompilation>false</incrementalCompilation>
               <javaEnabled>false</javaEnabled>
               <pythonStubsEnabled>true</pythonStubsEnabled>
               <outputDirectory>${project.build.directory}/python-messages</outputDirectory>
@@ -480,7 +481,7 @@
                   <classpathPrefix>lib/</classpathPrefix>
                 </manifest>
                 <manifestEntries>
-                  <!-- RocksDB and Netty load native libraries, about which JDK 24 and newer would warn. -->
+                  <!-- RocksDB and Netty load native libraries, about which the JVM would warn. -->
                   <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
                 </manifestEntries>
               </archive>
@@ -639,7 +640,6 @@
               <!-- What applications use. The Javadoc of aitta-client also has the generated messages. -->
               <sourceFileIncludes>
                 <include>io/aitta/client/*.java</include>
-                <!-- The javadoc of JDK 17 crashes if another file of this package is a record with public nested types. -->
                 <include>io/aitta/node/AittaNode.java</include>
                 <include>io/aitta/testkit/*.java</include>
               </sourceFileIncludes>

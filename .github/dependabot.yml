@@ -21,9 +21,6 @@ updates:
         exclude-patterns: ['org.rocksdb:*', 'com.h2database:*']
         update-types: [minor, patch]
     ignore:
-      # Later releases do not run on JDK 17.
-      - dependency-name: com.google.errorprone:error_prone_core
-        versions: ['[2.43.0,)']
       # Pekko's artifacts are those for Scala 2.13.
       - dependency-name: 'org.scala-lang:*'
         update-types: ['version-update:semver-major']

@@ -38,7 +38,11 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
+      - name: Put the wrapper's Maven on the PATH
+        shell: bash
+        run: |
+          ./mvnw -B --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       # .ci/run installs the servers that the tests compare with from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -78,7 +82,11 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
+      - name: Put the wrapper's Maven on the PATH
+        shell: bash
+        run: |
+          ./mvnw -B --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - name: Run the quickstart
         shell: bash
         run: printf 'set greeting hello\nget greeting\n' | ./aitta quickstart | grep hello

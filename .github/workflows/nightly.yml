@@ -25,8 +25,12 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           cache: maven
+      - name: Put the wrapper's Maven on the PATH
+        shell: bash
+        run: |
+          ./mvnw -B --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - name: Build
         run: mvn -B -ntp -DskipTests package
       - name: Run the soak test

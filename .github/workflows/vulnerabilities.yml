@@ -20,8 +20,12 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           cache: maven
+      - name: Put the wrapper's Maven on the PATH
+        shell: bash
+        run: |
+          ./mvnw -B --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: scan

@@ -1,7 +1,7 @@
 # Builds Aitta's image from the source tree: docker build -f deploy/docker/Dockerfile -t aitta:0.7.0 .
 # With --build-context distribution=DIR it compiles nothing, and takes the unpacked distribution in DIR instead.
 
-FROM maven:3.9-eclipse-temurin-17 AS build
+FROM maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /build
 COPY pom.xml aitta LICENSE NOTICE ./
 COPY src/license src/license
@@ -11,7 +11,7 @@ RUN mvn -B -q -DskipTests -Pdist package && mkdir unpacked && tar -xzf target/ai
 FROM scratch AS distribution
 COPY --from=build /build/unpacked /
 
-FROM eclipse-temurin:17-jre-jammy
+FROM eclipse-temurin:25-jre-noble
 ARG VERSION=0.7.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="aitta" \

@@ -59,7 +59,7 @@ public final class Invariant {
     }
 
     /**
-     * The exception for the last branch of a dispatch over a sealed type. Java 17 does not check that a chain of
+     * The exception for the last branch of a dispatch over a sealed type. The compiler does not check that a chain of
      * {@code instanceof} is exhaustive, so a new kind would otherwise be ignored, or taken for another kind. The message has
      * only the class, because the value may hold users' data.
      */

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Java 17 has no exhaustive switch over a sealed type, so this test takes its place. A method <em>dispatches</em> if its
+ * The compiler checks that a switch over a sealed type is exhaustive, and this test checks the same for a chain of tests. A method <em>dispatches</em> if its
  * {@code if} statements choose between two or more kinds of one value. Such a method must fail on an unknown kind: by
  * {@code Invariant.unknownKind}, by {@code Invariant.checkKind}, or by a cast to the last kind.
  *
@@ -57,9 +57,7 @@ class SealedDispatchTest {
 
     @Test
     void aSilentDispatchAndAMessageWithoutAHandlerAreFound(@TempDir Path directory) throws IOException {
-        Files.writeString(
-                directory.resolve("Sample.java"),
-                """
+        Files.writeString(directory.resolve("Sample.java"), """
                 class Sample {
                     sealed interface Kind {}
                     record A() implements Kind {}

@@ -20,8 +20,7 @@ import java.util.regex.Pattern;
 final class EmptyProject implements AutoCloseable {
     static final Path AITTA_POM = Path.of("pom.xml");
 
-    private static final String POM =
-            """
+    private static final String POM = """
             <project xmlns="http://maven.apache.org/POM/4.0.0">
               <modelVersion>4.0.0</modelVersion>
               <groupId>com.example</groupId>
@@ -29,14 +28,14 @@ final class EmptyProject implements AutoCloseable {
               <version>1</version>
               %s
               <properties>
-                <maven.compiler.release>17</maven.compiler.release>
+                <maven.compiler.release>25</maven.compiler.release>
                 <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
               </properties>
               <dependencies>%s</dependencies>
               <build><plugins>%s</plugins></build>
             </project>
             """;
-    /** In the versions of our own build, which are in the local repository. Maven 3.8's defaults predate JUnit 5. */
+    /** In the versions of our own build, which are in the local repository. */
     private static final List<String> PLUGINS = List.of("resources", "compiler", "surefire", "dependency");
 
     /** Only a guard against a hang. A build whose tests start several nodes takes two minutes on a slow, busy machine. */

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.Await;
-import io.aitta.Prerequisites;
 import io.aitta.tools.cli.QuickstartPorts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,23 +12,18 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Optional;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the launcher with real JVMs: the life cycle of a CDS archive, and that no JDK adds anything to the output. */
+/** Runs the launcher with real JVMs: the life cycle of a CDS archive, and that the JVM adds nothing to the output. */
 @Tag("packaging")
 @Timeout(360)
 class LauncherIT {
     private static final String ARCHIVE = "aitta-commands.jsa";
     private static final Duration LIMIT = Duration.ofSeconds(120);
-    /** The first JDK that warns about native access and sun.misc.Unsafe. */
-    private static final int WARNING_JDK = 24;
 
     @TempDir
     Path dir;
@@ -98,11 +92,7 @@ class LauncherIT {
     }
 
     @Test
-    void aNewJdkPrintsNoWarnings() throws IOException {
-        Optional<Path> jdk = newJdk();
-        Prerequisites.require(
-                jdk.isPresent(), "JDK " + WARNING_JDK + " or newer, in /usr/lib/jvm or at AITTA_TEST_JDK");
-        environment.put("JAVA_HOME", jdk.orElseThrow().toString());
+    void theJvmPrintsNoWarnings() throws IOException {
         environment.put("AITTA_LOG_FORMAT", "json");
         Path data = dir.resolve("n1");
 
@@ -170,24 +160,5 @@ class LauncherIT {
         var copy = Installation.in(dir.resolve("copy"));
         Files.move(installation.home().resolve(ARCHIVE), copy.home().resolve(ARCHIVE));
         return copy;
-    }
-
-    private static Optional<Path> newJdk() throws IOException {
-        String named = System.getenv("AITTA_TEST_JDK");
-        if (named != null) {
-            return Optional.of(Path.of(named));
-        }
-        Path jdks = Path.of("/usr/lib/jvm");
-        try (Stream<Path> homes = Files.isDirectory(jdks) ? Files.list(jdks) : Stream.empty()) {
-            for (Path release : homes.map(home -> home.resolve("release"))
-                    .filter(Files::exists)
-                    .toList()) {
-                var version = Pattern.compile("JAVA_VERSION=\"(\\d+)").matcher(Files.readString(release));
-                if (version.find() && Integer.parseInt(version.group(1)) >= WARNING_JDK) {
-                    return Optional.of(release.getParent());
-                }
-            }
-        }
-        return Optional.empty();
     }
 }

@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
         description = {
             "Benchmarks applications on one node of Aitta, Redis and Kvrocks, each of which fsyncs every write.",
             "It measures BullMQ jobs from add to completion, and web sessions that are read and renewed. It needs "
-                    + "Node.js 20 or newer, with npm.%n"
+                    + "Node.js 26 or newer, with npm.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option.")
 final class ApplicationCompare implements Callable<Integer> {

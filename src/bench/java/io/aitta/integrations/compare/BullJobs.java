@@ -29,7 +29,7 @@ record BullJobs(int port) {
     static String version() throws IOException {
         Path description = MODULES.resolve("bullmq/package.json");
         if (!Files.exists(description)) {
-            throw new IllegalStateException("BullMQ is not in " + MODULES + "; install Node.js 20 or newer with npm");
+            throw new IllegalStateException("BullMQ is not in " + MODULES + "; install Node.js 26 or newer with npm");
         }
         return Measurement.JSON.readTree(description.toFile()).get("version").asText();
     }

@@ -1,7 +1,6 @@
 package io.aitta.redis.json;
 
 import com.fasterxml.jackson.core.io.NumberInput;
-import com.fasterxml.jackson.core.io.NumberOutput;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 
@@ -58,8 +57,7 @@ public final class JsonNumbers {
         if (!Double.isFinite(number)) {
             throw new JsonException("number out of range");
         }
-        // Before JDK 19, Double.toString sometimes returns more digits than needed.
-        String text = NumberOutput.toString(number, true);
+        String text = Double.toString(number);
         int mark = text.indexOf('E');
         if (mark < 0) {
             return text;

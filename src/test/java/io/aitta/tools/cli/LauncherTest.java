@@ -53,7 +53,7 @@ class LauncherTest {
         executable(home.resolve("aitta"), null);
         executable(
                 dir.resolve("jdk/bin/java"),
-                "if [ \"$1\" = -version ]; then echo \"openjdk version \\\"${FAKE_VERSION:-17.0.1}\\\"\" >&2; exit; fi\n"
+                "if [ \"$1\" = -version ]; then echo \"openjdk version \\\"${FAKE_VERSION:-25.0.1}\\\"\" >&2; exit; fi\n"
                         + "for word in \"$@\"; do echo \"java: $word\"; done; exit 7");
         executable(
                 dir.resolve("bin/mvn"),
@@ -167,16 +167,13 @@ class LauncherTest {
     @Test
     void aNodeIsSizedByTheMemoryLimitThatItsJvmMisses() throws Exception {
         run(Map.of(), "get");
-        executable(
-                dir.resolve("jdk/bin/java"),
-                """
+        executable(dir.resolve("jdk/bin/java"), """
                 case $* in
                     *%s) echo '[warning] of the JVM'; echo -XX:MaxRAM=2147483648 ;;
                     *-XX:MaxRAM=2147483648*-version) echo size_t MaxHeapSize = 1073741824 ;;
                     *) echo "$*" ;;
                 esac
-                """
-                        .formatted(ControlGroups.class.getName()));
+                """.formatted(ControlGroups.class.getName()));
         assertThat(run(Map.of(), "serve").text)
                 .contains("-XX:MaxRAM=2147483648", "-Xmn256m")
                 .doesNotContain("[warning]");
@@ -186,10 +183,7 @@ class LauncherTest {
 
     /** The real JVM must accept the launcher's options together with the user's, and without a warning. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     AITTA_JAVA_OPTS   | -Xmx12g                    | UseG1GC=true MinHeapSize=805306368 MaxNewSize=536870912
                     AITTA_JAVA_OPTS   | -Xmx256m                   | UseG1GC=true MaxNewSize=67108864
                     JDK_JAVA_OPTIONS  | -XX:MaxRAM=1g              | UseG1GC=true MaxHeapSize=536870912
@@ -246,9 +240,7 @@ class LauncherTest {
 
     /** Returns the JVM's flags as NAME=VALUE, after checking that it has started without a warning. */
     private String realJvmFlags(String variable, String options, String command) throws Exception {
-        executable(
-                dir.resolve("jdk/bin/java"),
-                """
+        executable(dir.resolve("jdk/bin/java"), """
                 for word; do
                     shift
                     if [ "$word" = -cp ]; then set -- "$@" -XX:+PrintFlagsFinal -version; fi
@@ -293,13 +285,23 @@ class LauncherTest {
     }
 
     @Test
+    void aNodeThatIsBuiltAlreadyRejectsAnOldJdk() throws Exception {
+        run(Map.of(), "get");
+
+        Result old = run(Map.of("FAKE_VERSION", "17.0.15"), "serve");
+
+        assertThat(old.text).contains("is version 17; Aitta needs 25 or newer").doesNotContain("java: serve");
+        assertThat(old.status).isEqualTo(3);
+    }
+
+    @Test
     void aMissingJdkOrAFailedBuildIsReported() throws Exception {
-        Result old = run(Map.of("FAKE_VERSION", "11.0.2"), "get");
-        assertThat(old.text).contains("is version 11; Aitta needs 17 or newer");
+        Result old = run(Map.of("FAKE_VERSION", "21.0.2"), "get");
+        assertThat(old.text).contains("is version 21; Aitta needs 25 or newer");
         assertThat(old.status).isEqualTo(3);
         assertThat(run(Map.of("JAVA_HOME", "/no/such"), "get").text)
                 .isEqualTo("aitta: JAVA_HOME is '/no/such', but there is no bin/java in it; set it to a JDK of version"
-                        + " 17 or newer\n");
+                        + " 25 or newer\n");
         Result failed = run(Map.of("FAKE_MVN", "1"), "get");
         assertThat(failed.text).contains("aitta: the build failed; see above").doesNotContain("java: get");
         assertThat(failed.status).isEqualTo(3);

@@ -47,10 +47,10 @@ public record IoStreams(
         return terminal && environment.getOrDefault("NO_COLOR", "").isEmpty();
     }
 
-    @SuppressWarnings("SystemConsoleNull") // the launcher sets jdk.console so that newer JDKs return null too
     public static IoStreams ofProcess() {
         var err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
-        return new IoStreams(System.in, STANDARD_OUTPUT, err, System.getenv(), System.console() != null);
+        var console = System.console();
+        return new IoStreams(System.in, STANDARD_OUTPUT, err, System.getenv(), console != null && console.isTerminal());
     }
 
     /**

@@ -181,7 +181,7 @@ public final class CdsArchive {
     /** Writes the archive in a child JVM, and returns that JVM's exit code. */
     private static int dump(Path classList, Path archive) throws IOException, InterruptedException {
         var command = new ArrayList<>(Jvm.command());
-        // Only with G1 does the archive include heap objects. Since JDK 19 the other collectors can load them.
+        // Only with G1 does the archive include heap objects. The other collectors can load them.
         command.addAll(List.of("-Xshare:dump", "-XX:+UseG1GC"));
         // Both sizes, because the environment may set an initial heap above this limit.
         command.addAll(List.of("-Xms256m", "-Xmx256m"));

@@ -27,8 +27,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class LoopDisk implements AutoCloseable {
     /** A lazy unmount succeeds while files are still open. The kernel detaches the loop device after the last one. */
-    private static final String CLEAN_UP_ON_EXIT =
-            """
+    private static final String CLEAN_UP_ON_EXIT = """
             disk=$1 image=$1.img
             trap '' PIPE
             trap 'if mountpoint -q "$disk"; then fsfreeze -u "$disk"; umount -l "$disk" || exit 1; fi; rm -f "$image"' EXIT

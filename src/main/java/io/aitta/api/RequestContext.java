@@ -316,8 +316,9 @@ public final class RequestContext {
         if (commands != null) {
             commands.getCommandsList().forEach(one -> commandTable.keysOf(one).forEach(keys::add));
         } else if (write != null) {
-            Operations.decode(write, commandTable).ifPresent(decoded -> Operations.keysOf(decoded, commandTable)
-                    .forEach(keys::add));
+            Operations.decode(write, commandTable)
+                    .ifPresent(
+                            decoded -> Operations.keysOf(decoded, commandTable).forEach(keys::add));
         }
         if (undeclared != null) {
             keys.add(undeclared);

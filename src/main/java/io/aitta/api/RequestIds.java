@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param requestId the header {@code x-request-id}; null if missing or unsuitable for a log
  * @param traceparent the header of that name (W3C Trace Context), well-formed; null if missing
  */
-public record RequestIds(@Nullable String requestId, @Nullable String traceparent) {
+public record RequestIds(
+        @Nullable String requestId, @Nullable String traceparent) {
     static final RequestIds UNKNOWN = new RequestIds(null, null);
 
     private static final Pattern REQUEST_ID = Pattern.compile("[A-Za-z0-9_.:-]{1,64}");

@@ -50,12 +50,11 @@ public final class RequestRecorder {
     public RequestMetrics.Operation operation(MethodDescriptor method) {
         boolean isOurs = method.getFile().getPackage().startsWith("aitta.");
         String name = isOurs ? method.getName() : method.getService().getName() + method.getName();
-        Kind kind =
-                switch (ProtoOptions.get(method, OptionsProto.access).getRole()) {
-                    case ROLE_READ_ONLY -> Kind.READ;
-                    case ROLE_READ_WRITE -> Kind.WRITE;
-                    default -> Kind.OTHER;
-                };
+        Kind kind = switch (ProtoOptions.get(method, OptionsProto.access).getRole()) {
+            case ROLE_READ_ONLY -> Kind.READ;
+            case ROLE_READ_WRITE -> Kind.WRITE;
+            default -> Kind.OTHER;
+        };
         return metrics.operation(name.replaceAll("(?<=[a-z])(?=[A-Z])", "_").toLowerCase(Locale.ROOT), kind);
     }
 

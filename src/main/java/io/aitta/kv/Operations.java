@@ -174,11 +174,12 @@ public final class Operations {
      */
     public static Optional<byte[]> putBack(byte[] command, Outcome outcome, CommandTable commands) {
         var request = OperationType.decode(command, commands).orElseThrow().getRedis();
-        return commands.undo(request.getCommands(0), outcome.getRedis()).map(undo -> Operation.newBuilder()
-                .setRedis(request.toBuilder().setCommands(0, undo))
-                .setPutBack(PutBack.newBuilder().setExpiresAtMillis(outcome.getSourceExpiresAtMillis()))
-                .build()
-                .toByteArray());
+        return commands.undo(request.getCommands(0), outcome.getRedis())
+                .map(undo -> Operation.newBuilder()
+                        .setRedis(request.toBuilder().setCommands(0, undo))
+                        .setPutBack(PutBack.newBuilder().setExpiresAtMillis(outcome.getSourceExpiresAtMillis()))
+                        .build()
+                        .toByteArray());
     }
 
     /**

@@ -164,9 +164,12 @@ public record DataPlane(
         var store = disk.store();
         resources
                 .stalls()
-                .start(environment.self(), system, disk::journalBusyNanos, options.stallLimit(), () -> environment
-                        .health()
-                        .isStarved(environment.self()));
+                .start(
+                        environment.self(),
+                        system,
+                        disk::journalBusyNanos,
+                        options.stallLimit(),
+                        () -> environment.health().isStarved(environment.self()));
         Checkpointer.start(
                 system,
                 store,

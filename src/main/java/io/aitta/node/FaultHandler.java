@@ -162,15 +162,14 @@ final class FaultHandler {
     }
 
     private boolean mustResign() {
-        boolean isDue =
-                switch (kind.get()) {
-                    case ISOLATED, DISK_SLOW, REJOINING -> hasLasted(RESIGN_AFTER);
-                    case DISK_HUNG -> hasLasted(RESIGN_AFTER_HANG);
-                    // A corrupt node restarts only once it can be rebuilt, because it might not come back up otherwise.
-                    case CORRUPT, REMOVED, STOPPING -> false;
-                    // A restart within this process would not end the stuck thread.
-                    case REPLICA_STUCK -> false;
-                };
+        boolean isDue = switch (kind.get()) {
+            case ISOLATED, DISK_SLOW, REJOINING -> hasLasted(RESIGN_AFTER);
+            case DISK_HUNG -> hasLasted(RESIGN_AFTER_HANG);
+            // A corrupt node restarts only once it can be rebuilt, because it might not come back up otherwise.
+            case CORRUPT, REMOVED, STOPPING -> false;
+            // A restart within this process would not end the stuck thread.
+            case REPLICA_STUCK -> false;
+        };
         return isDue && health.oldest().equals(Optional.of(self)) && canResign();
     }
 

@@ -75,8 +75,9 @@ record JoinListener(
     @Override
     public void mayForce() {
         lifecycle.leave(new End.Restart(
-                "no other node with data has responded, and it forces a new cluster", storage -> forcing.orElseThrow()
-                        .force(storage, cluster.addresses().contacts())));
+                "no other node with data has responded, and it forces a new cluster",
+                storage ->
+                        forcing.orElseThrow().force(storage, cluster.addresses().contacts())));
     }
 
     @Override

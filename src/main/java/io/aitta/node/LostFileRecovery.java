@@ -151,8 +151,10 @@ final class LostFileRecovery implements AutoCloseable {
             if (lost.addAll(findLost(false))) {
                 onLoss(link);
             } else if (lost.isEmpty() && !base.lifecycle().isStopping()) {
-                indexes.findLost(false).stream().findFirst().ifPresent(index -> base.lifecycle()
-                        .restartUnlessStopping("another program has deleted or replaced " + index));
+                indexes.findLost(false).stream()
+                        .findFirst()
+                        .ifPresent(index -> base.lifecycle()
+                                .restartUnlessStopping("another program has deleted or replaced " + index));
             }
             Path notice = dataDir.resolve(NOTICE);
             noticeText = Files.exists(notice) ? Files.readString(notice).strip() : "";

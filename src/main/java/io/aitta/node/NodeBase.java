@@ -164,8 +164,9 @@ record NodeBase(
     }
 
     private static long reserveOf(HealthSettings healthSettings, NodeStorage storage) {
-        Path smallest = Collections.min(storage.directories(), Comparator.comparingLong(path -> path.toFile()
-                .getTotalSpace()));
+        Path smallest = Collections.min(
+                storage.directories(),
+                Comparator.comparingLong(path -> path.toFile().getTotalSpace()));
         return healthSettings.reserveFor(smallest, smallest.toFile().getTotalSpace());
     }
 }

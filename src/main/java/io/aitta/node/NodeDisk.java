@@ -36,8 +36,12 @@ final class NodeDisk implements Disk {
         var budget = new RetentionBudget(settings, storage, reserveBytes);
         var compactor = new LowSpaceCompactor(storage, reserveBytes);
         var resources = base.resources();
-        retention = new BinlogRetention(resources.replicas(), resources.clock(), cluster, budget, () -> settings.get()
-                .keepAge());
+        retention = new BinlogRetention(
+                resources.replicas(),
+                resources.clock(),
+                cluster,
+                budget,
+                () -> settings.get().keepAge());
         monitor = base.opened(
                 new DiskMonitor(storage.store(), storage.directories(), minFreeBytes, reserveBytes, space -> {
                     publish(space);

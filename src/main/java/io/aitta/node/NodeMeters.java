@@ -232,8 +232,11 @@ final class NodeMeters {
 
     /** The disk space for the binlogs of tables, as of the last checkpoint. */
     void ofRetention(BinlogRetention retention) {
-        gauge("aitta.binlog.budget.bytes", "Disk space that the binlogs may take", retention, all -> all.lastReport()
-                .getBudgetBytes());
+        gauge(
+                "aitta.binlog.budget.bytes",
+                "Disk space that the binlogs may take",
+                retention,
+                all -> all.lastReport().getBudgetBytes());
         gauge(
                 "aitta.binlog.retained.bytes",
                 "Size of the entries that the binlogs retain",
@@ -251,8 +254,10 @@ final class NodeMeters {
                 all -> all.lastReport().getCatchUpsList().stream()
                         .filter(catchUp -> catchUp.getWriteLimit() > 0)
                         .count());
-        FunctionCounter.builder("aitta.binlog.readers.lost", retention, all -> all.lastReport()
-                        .getLostReaders())
+        FunctionCounter.builder(
+                        "aitta.binlog.readers.lost",
+                        retention,
+                        all -> all.lastReport().getLostReaders())
                 .description("Times that a replica or the next incremental backup has lost its place in a binlog")
                 .register(registry);
     }
@@ -290,9 +295,11 @@ final class NodeMeters {
 
     /** Metrics of the topology as this node knows it. All nodes soon report the same values. */
     void ofTopology(TopologyView view) {
-        gauge("aitta.topology.epoch", "Epoch of the topology that this node knows", view, source -> source.current()
-                .epoch()
-                .value());
+        gauge(
+                "aitta.topology.epoch",
+                "Epoch of the topology that this node knows",
+                view,
+                source -> source.current().epoch().value());
         for (String state : STATES) {
             gauge(
                     "aitta.nodes",

@@ -145,12 +145,14 @@ final class SampledMeters {
                 "aitta.store.row.cache.dirty.bytes",
                 "Heap in use by applied rows that RocksDB does not have yet",
                 sample -> sample.store.rowCache().dirtyBytes());
-        counter("aitta.store.row.cache.hits", "Rows found in the row cache", sample -> sample.store
-                .rowCache()
-                .hits());
-        counter("aitta.store.row.cache.misses", "Rows looked up in RocksDB", sample -> sample.store
-                .rowCache()
-                .misses());
+        counter(
+                "aitta.store.row.cache.hits",
+                "Rows found in the row cache",
+                sample -> sample.store.rowCache().hits());
+        counter(
+                "aitta.store.row.cache.misses",
+                "Rows looked up in RocksDB",
+                sample -> sample.store.rowCache().misses());
         counter("aitta.store.cache.hits", "Blocks found in the cache", sample -> sample.store.cacheHits());
         counter("aitta.store.cache.misses", "Blocks read from disk", sample -> sample.store.cacheMisses());
         counter(

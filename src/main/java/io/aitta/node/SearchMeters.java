@@ -25,10 +25,12 @@ record SearchMeters(MeterRegistry registry, LocalReplicas replicas) {
         sum("pending.keys", "Changed keys that are not indexed yet", IndexesReport::getPendingKeys);
         sum("lag.entries", "Applied log entries that the indexers have not read yet", IndexesReport::getLagEntries);
         sum("size.bytes", "Size of the files of search indexes", IndexesReport::getDiskBytes);
-        gauge("build.progress", "Progress of the slowest build, from 0 to 1", all -> values(
-                        report -> report.getBuilding() == 0 ? 1 : report.getProgress())
-                .min()
-                .orElse(1));
+        gauge(
+                "build.progress",
+                "Progress of the slowest build, from 0 to 1",
+                all -> values(report -> report.getBuilding() == 0 ? 1 : report.getProgress())
+                        .min()
+                        .orElse(1));
     }
 
     private void sum(String name, String description, ToDoubleFunction<IndexesReport> value) {

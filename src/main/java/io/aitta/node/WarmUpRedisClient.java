@@ -36,8 +36,7 @@ final class WarmUpRedisClient implements WarmUp.Client {
      * Each line is equally likely. A semicolon separates the commands of a pipeline. The placeholders are {@code #} for the
      * number of a key, {@code %} for that of a collection, {@code @} for that of an element, and {@code $} for a value.
      */
-    private static final List<List<String>> OTHER_REQUESTS =
-            """
+    private static final List<List<String>> OTHER_REQUESTS = """
             SET key:# $ EX 100
             SET key:# $ NX PX 100000
             DEL key:#
@@ -56,12 +55,11 @@ final class WarmUpRedisClient implements WarmUp.Client {
             WATCH key:#; MULTI; SET key:# $; INCR counter:%; EXEC
             EVALSHA READING 1 key:# @
             EVALSHA WRITING 1 hash:% field:@
-            """
-                    .replace("READING", sha(READING_SCRIPT))
-                    .replace("WRITING", sha(WRITING_SCRIPT))
-                    .lines()
-                    .map(line -> List.of(line.split("; ", -1)))
-                    .toList();
+            """.replace("READING", sha(READING_SCRIPT))
+            .replace("WRITING", sha(WRITING_SCRIPT))
+            .lines()
+            .map(line -> List.of(line.split("; ", -1)))
+            .toList();
 
     private record Connection(Socket socket, InputStream in) {}
 
@@ -93,12 +91,11 @@ final class WarmUpRedisClient implements WarmUp.Client {
         }
         sends++;
         var random = ThreadLocalRandom.current();
-        List<String> commands =
-                switch (random.nextInt(3)) {
-                    case 0 -> List.of("GET key:#");
-                    case 1 -> List.of("SET key:# $");
-                    default -> OTHER_REQUESTS.get(random.nextInt(OTHER_REQUESTS.size()));
-                };
+        List<String> commands = switch (random.nextInt(3)) {
+            case 0 -> List.of("GET key:#");
+            case 1 -> List.of("SET key:# $");
+            default -> OTHER_REQUESTS.get(random.nextInt(OTHER_REQUESTS.size()));
+        };
         for (String command : commands) {
             String[] words = command.split(" ", -1);
             for (int i = 0; i < words.length; i++) {

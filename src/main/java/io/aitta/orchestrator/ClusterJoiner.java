@@ -98,8 +98,10 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     /** @param result null if the probe itself has failed */
-    private record Probed(String address, PortProbe.@Nullable Result result, @Nullable Throwable failure)
-            implements Message {}
+    private record Probed(
+            String address,
+            PortProbe.@Nullable Result result,
+            @Nullable Throwable failure) implements Message {}
 
     /**
      * Where the node looks for its cluster.

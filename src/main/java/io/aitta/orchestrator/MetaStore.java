@@ -260,9 +260,10 @@ record MetaStore(PartitionAccess access, LongSupplier timeoutNanos) {
 
     /** The present epoch; {@link Epoch#ZERO} if none was ever written. */
     private CompletionStage<Epoch> head() {
-        return read(HEAD).thenApply(head -> head.map(
-                        bytes -> new Epoch(ByteBuffer.wrap(bytes).getLong()))
-                .orElse(Epoch.ZERO));
+        return read(HEAD)
+                .thenApply(head -> head.map(
+                                bytes -> new Epoch(ByteBuffer.wrap(bytes).getLong()))
+                        .orElse(Epoch.ZERO));
     }
 
     private CompletionStage<Loaded> topologyAt(Epoch epoch, Epoch head) {

@@ -84,8 +84,8 @@ public sealed interface OrchestratorMessage {
      *
      * @param failure null if the decision succeeded; otherwise {@code actions} is null
      */
-    record Reconciled(Reconciler.@Nullable Actions actions, @Nullable Throwable failure)
-            implements OrchestratorMessage {}
+    record Reconciled(
+            Reconciler.@Nullable Actions actions, @Nullable Throwable failure) implements OrchestratorMessage {}
 
     record Performed(NodeId node, List<Declined> declined) implements OrchestratorMessage {}
 

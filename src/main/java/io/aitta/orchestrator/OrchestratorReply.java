@@ -50,8 +50,11 @@ public sealed interface OrchestratorReply extends CborMessage {
      * @param shortages the moves that are not planned for lack of disk space
      * @param balance what the balancer does about CPU time and bytes, or why it does nothing. Null before the first plan
      */
-    record Status(long epoch, OptionalInt movesPlanned, List<SpaceShortage> shortages, @Nullable String balance)
-            implements OrchestratorReply {
+    record Status(
+            long epoch,
+            OptionalInt movesPlanned,
+            List<SpaceShortage> shortages,
+            @Nullable String balance) implements OrchestratorReply {
         public static final Status UNKNOWN = new Status(0, OptionalInt.empty(), List.of(), null);
     }
 }

@@ -359,9 +359,10 @@ final class ReconcilerLoop {
                     .or(() -> partition.primary().map(Primary::node))
                     .filter(node -> up.contains(node) && !unreported.contains(id));
             Stream<NodeId> holders = partition.replicas().stream().map(ReplicaInfo::node);
-            primary.map(Stream::of).orElse(holders.filter(up::contains)).forEach(node -> requests.computeIfAbsent(
-                            node, any -> new HashSet<>())
-                    .add(id));
+            primary.map(Stream::of)
+                    .orElse(holders.filter(up::contains))
+                    .forEach(node -> requests.computeIfAbsent(node, any -> new HashSet<>())
+                            .add(id));
         }
         return requests;
     }

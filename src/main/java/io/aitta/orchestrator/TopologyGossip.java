@@ -71,8 +71,10 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
     static void publish(ActorSystem<?> system, Topology topology) {
         var data = DistributedData.get(system);
         var bytes = ByteString.fromArrayUnsafe(TopologyCodec.encode(topology));
-        var register = LWWRegister.create(data.selfUniqueAddress(), bytes, (before, value) -> topology.epoch()
-                .value());
+        var register = LWWRegister.create(
+                data.selfUniqueAddress(),
+                bytes,
+                (before, value) -> topology.epoch().value());
         var toAll = new Replicator.WriteAll(WRITE_TIMEOUT);
         CompletionStage<Replicator.UpdateResponse<LWWRegister<ByteString>>> written = AskPattern.ask(
                 data.replicator(),

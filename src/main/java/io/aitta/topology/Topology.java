@@ -332,9 +332,10 @@ public final class Topology {
 
     /** Like {@link #partition(PartitionId)}, but also finds the partitions of loads. */
     public Optional<PartitionInfo> group(PartitionId id) {
-        return partition(id).or(() -> loadOf(id)
-                .filter(load -> id.partition() < load.partitions().size())
-                .map(load -> load.partitions().get(id.partition())));
+        return partition(id)
+                .or(() -> loadOf(id)
+                        .filter(load -> id.partition() < load.partitions().size())
+                        .map(load -> load.partitions().get(id.partition())));
     }
 
     /**

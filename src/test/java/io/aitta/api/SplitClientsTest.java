@@ -113,9 +113,10 @@ class SplitClientsTest extends SingleNodeFixture {
 
     private static void assertCounts(ChangeFeed feed, int changes) {
         var counts = new HashMap<ByteString, Integer>();
-        Stream.generate(feed::take).limit(changes).forEach(change -> assertThat(
-                        change.value().toStringUtf8())
-                .isEqualTo(counts.merge(change.key(), 1, Integer::sum).toString()));
+        Stream.generate(feed::take)
+                .limit(changes)
+                .forEach(change -> assertThat(change.value().toStringUtf8())
+                        .isEqualTo(counts.merge(change.key(), 1, Integer::sum).toString()));
     }
 
     @Test
@@ -176,10 +177,11 @@ class SplitClientsTest extends SingleNodeFixture {
         int rounds = whileSplitting(round -> {
             for (int sequence = Math.max(1, round - 1); sequence <= round; sequence++) {
                 var both = TransactionRequest.newBuilder().setTable("t").setHeader(session("t", sequence));
-                Stream.of("c", "d").forEach(key -> both.addThenOperationsBuilder()
-                        .getIncrementBuilder()
-                        .setKey(utf8(key))
-                        .setAmount(1));
+                Stream.of("c", "d")
+                        .forEach(key -> both.addThenOperationsBuilder()
+                                .getIncrementBuilder()
+                                .setKey(utf8(key))
+                                .setAmount(1));
                 assertThat(kv.transaction(both.build()).getResultsList())
                         .extracting(result -> result.getNumber())
                         .containsExactly((long) sequence, (long) sequence);
@@ -225,10 +227,11 @@ class SplitClientsTest extends SingleNodeFixture {
                     call.setIncrement(Requests.increment("a", 1).setTable("t"));
                 } else {
                     var both = call.getTransactionBuilder().setTable("t");
-                    Stream.of("b", "a").forEach(key -> both.addThenOperationsBuilder()
-                            .getIncrementBuilder()
-                            .setKey(utf8(key))
-                            .setAmount(1));
+                    Stream.of("b", "a")
+                            .forEach(key -> both.addThenOperationsBuilder()
+                                    .getIncrementBuilder()
+                                    .setKey(utf8(key))
+                                    .setAmount(1));
                 }
             }
             pipeline.onNext(batch.build());

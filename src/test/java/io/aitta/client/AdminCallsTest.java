@@ -129,8 +129,9 @@ class AdminCallsTest extends SingleNodeFixture {
     void aRejectionHasItsReason() {
         var request = GetTopologyRequest.newBuilder().setEpoch(epoch() + 99).build();
         assertThatThrownBy(() -> client.admin().getTopology(request))
-                .isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.reason())
-                        .isEqualTo(ErrorReason.EPOCH_NOT_FOUND));
+                .isInstanceOfSatisfying(
+                        Rejected.class,
+                        rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.EPOCH_NOT_FOUND));
     }
 
     @Test

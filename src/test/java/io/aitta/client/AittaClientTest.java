@@ -327,9 +327,13 @@ class AittaClientTest extends SingleNodeFixture {
         proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "VALUE_TOO_LARGE", 0);
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")), Map.entry(utf8("b"), utf8("2"))))
                 .await();
-        assertThat(writes.get(0)).isInstanceOfSatisfying(WriteOutcome.Failed.class, failed -> assertThat(failed.error())
+        assertThat(writes.get(0))
                 .isInstanceOfSatisfying(
-                        Rejected.class, e -> assertThat(e.kind()).isEqualTo(Rejected.Kind.BAD_INPUT)));
+                        WriteOutcome.Failed.class,
+                        failed -> assertThat(failed.error())
+                                .isInstanceOfSatisfying(
+                                        Rejected.class,
+                                        e -> assertThat(e.kind()).isEqualTo(Rejected.Kind.BAD_INPUT)));
         assertThat(writes.get(1)).isEqualTo(new WriteOutcome.Written(version(2)));
         assertThat(proxy.received(MultiSetRequest.class)).hasSize(1);
     }

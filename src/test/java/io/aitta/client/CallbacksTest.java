@@ -147,8 +147,9 @@ class CallbacksTest extends SingleNodeFixture {
             var pending = table.get("k");
 
             assertThatThrownBy(() -> table.set("k", "rejected").await())
-                    .isInstanceOfSatisfying(AittaException.Rejected.class, full -> assertThat(full.reason())
-                            .isEqualTo(ErrorReason.OVERLOADED));
+                    .isInstanceOfSatisfying(
+                            AittaException.Rejected.class,
+                            full -> assertThat(full.reason()).isEqualTo(ErrorReason.OVERLOADED));
             table.mutex("m").acquire().close();
 
             unblock();

@@ -244,9 +244,11 @@ class ChangeFeedTest extends SingleNodeFixture {
         get(enough);
         assertThat(seen).extracting(Change::version).isSorted().doesNotHaveDuplicates();
         feed.close();
-        assertThatThrownBy(() -> get(end)).cause().isInstanceOfSatisfying(AittaException.class, closed -> assertThat(
-                        closed.reason())
-                .isEqualTo(ErrorReason.FEED_CLOSED));
+        assertThatThrownBy(() -> get(end))
+                .cause()
+                .isInstanceOfSatisfying(
+                        AittaException.class,
+                        closed -> assertThat(closed.reason()).isEqualTo(ErrorReason.FEED_CLOSED));
     }
 
     @Test

@@ -72,9 +72,11 @@ class ConsistencyTest extends SingleNodeFixture {
     void aLaggingReplicaDoesNotMoveTheSessionBackwards() {
         var first = write();
         var second = write();
-        proxy.edit(GetResponse.class, response -> response.toBuilder()
-                .setHeader(response.getHeader().toBuilder().setPositions(0, first))
-                .build());
+        proxy.edit(
+                GetResponse.class,
+                response -> response.toBuilder()
+                        .setHeader(response.getHeader().toBuilder().setPositions(0, first))
+                        .build());
         session.get(KEY).await();
         session.get(KEY).await();
         assertThat(lastSeen()).containsExactly(second).doesNotContain(first);

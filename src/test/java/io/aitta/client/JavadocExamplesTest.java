@@ -93,8 +93,7 @@ class JavadocExamplesTest extends SingleNodeFixture {
                 %s
                     }
                 }
-                """
-                .formatted(
+                """.formatted(
                         example.name(),
                         makesClient ? "" : ", AittaClient client",
                         makesTable || makesClient ? "" : ", AittaTable table",

@@ -114,9 +114,11 @@ class PublishersTest extends SingleNodeFixture {
     void progressResponsesAdvanceTheTokenAndDoNotUseUpTheWindow() {
         var feed = watch();
         var sent = new AtomicInteger();
-        proxy.edit(WatchResponse.class, response -> WatchResponse.newBuilder()
-                .setToken(ByteString.copyFromUtf8("progress " + sent.incrementAndGet()))
-                .build());
+        proxy.edit(
+                WatchResponse.class,
+                response -> WatchResponse.newBuilder()
+                        .setToken(ByteString.copyFromUtf8("progress " + sent.incrementAndGet()))
+                        .build());
         for (int i = 1; i <= 8; i++) {
             var before = feed.token();
             table.set("k", "v").await();

@@ -26,8 +26,10 @@ class RoutingVectorsTest {
 
     @Test
     void slots() {
-        assertThat(vectors.get("slots")).isNotEmpty().allSatisfy(vector -> assertThat(KeyHash.slotOf(key(vector)))
-                .isEqualTo(vector.get("slot").asInt()));
+        assertThat(vectors.get("slots"))
+                .isNotEmpty()
+                .allSatisfy(vector -> assertThat(KeyHash.slotOf(key(vector)))
+                        .isEqualTo(vector.get("slot").asInt()));
     }
 
     @Test

@@ -99,7 +99,8 @@ class ScanClientTest extends SingleNodeFixture {
                 table.scanPage(KeyRange.all(), PAGES_OF_TEN, ByteString.EMPTY).await();
         proxy.rejectNext(Status.Code.FAILED_PRECONDITION, "SCAN_EXPIRED", "the snapshot has expired");
         var expired = catchThrowableOfType(
-                AittaException.Rejected.class, () -> table.scanPage(KeyRange.all(), PAGES_OF_TEN, first.cursor())
+                AittaException.Rejected.class,
+                () -> table.scanPage(KeyRange.all(), PAGES_OF_TEN, first.cursor())
                         .await());
         assertThat(expired.reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
         assertThat(first.isLast()).isFalse();

@@ -36,10 +36,12 @@ class TopologyWatchTest {
                 switch (random.nextInt(6)) {
                     case 0 -> nodes.put(node(), Node.newBuilder().setId(node()).build());
                     case 1 ->
-                        nodes.computeIfPresent(node(), (id, node) -> node.toBuilder()
-                                .setId(id)
-                                .setState(NodeState.forNumber(random.nextInt(6)))
-                                .build());
+                        nodes.computeIfPresent(
+                                node(),
+                                (id, node) -> node.toBuilder()
+                                        .setId(id)
+                                        .setState(NodeState.forNumber(random.nextInt(6)))
+                                        .build());
                     case 2 -> nodes.remove(node());
                     case 3 -> make("t" + random.nextInt(4));
                     case 4 -> {

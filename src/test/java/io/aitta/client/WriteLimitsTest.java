@@ -221,8 +221,9 @@ class WriteLimitsTest {
         open.partitions.onWrite = (partition, operation) ->
                 first.getAndSet(false) ? CompletableFuture.completedFuture(new WriteReply.Unknown("lost")) : null;
         fast.flush().await();
-        assertThat(open.partitions.writes).hasSize(2).allMatch(write -> write.operation()
-                .hasSession());
+        assertThat(open.partitions.writes)
+                .hasSize(2)
+                .allMatch(write -> write.operation().hasSession());
     }
 
     @Test

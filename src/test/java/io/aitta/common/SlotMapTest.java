@@ -20,8 +20,9 @@ class SlotMapTest {
         var slots = new SlotMap(ranges);
 
         assertThat(slots.isComplete()).isTrue();
-        assertThat(ranges.values()).allSatisfy(range -> assertThat(range.lastBucket() - range.firstBucket() + 1)
-                .isBetween(KeyHash.BUCKETS / partitions, (KeyHash.BUCKETS - 1) / partitions + 1));
+        assertThat(ranges.values())
+                .allSatisfy(range -> assertThat(range.lastBucket() - range.firstBucket() + 1)
+                        .isBetween(KeyHash.BUCKETS / partitions, (KeyHash.BUCKETS - 1) / partitions + 1));
         assertThat(IntStream.range(0, 5_000).mapToObj(i -> ("k" + i).getBytes(UTF_8)))
                 .allMatch(key -> slots.partitionOf(key) == NewTables.partitionOf(key, partitions));
     }

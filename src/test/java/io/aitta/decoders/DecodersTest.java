@@ -55,8 +55,7 @@ class DecodersTest {
             SearchDecoders::queries);
 
     /** Commands with an argument that has a syntax of its own. That argument begins with §. */
-    private static final String LANGUAGES =
-            """
+    private static final String LANGUAGES = """
             json.set j $ §{"a":[[1.5,{"b":"\\u0041"}],2e3],"a":{}}
             json.merge j $ §{"a":{"b":[1,2]}}
             json.get j §$..a[0,1][*]['b','c'][0:2:1]

@@ -58,12 +58,11 @@ final class DumpPayloads {
         String after = hex(shape.after);
         String plain = before + item + after;
         int times = hostile.times(item.length(), hostile.any(List.of(1 << 20, 40 << 20)));
-        String string =
-                switch (hostile.random.nextInt(4)) {
-                    case 0 -> plain(hostile.binary(plain));
-                    case 1 -> hostile.binary(compressed(before, item, 1, after));
-                    default -> compressed(before, item, times, after);
-                };
+        String string = switch (hostile.random.nextInt(4)) {
+            case 0 -> plain(hostile.binary(plain));
+            case 1 -> hostile.binary(compressed(before, item, 1, after));
+            default -> compressed(before, item, times, after);
+        };
         String value = hex(shape.head) + string + hex(shape.tail);
         return hostile.random.nextInt(8) == 0 ? hostile.binary(value) : value;
     }

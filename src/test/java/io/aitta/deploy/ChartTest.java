@@ -43,8 +43,7 @@ class ChartTest {
     private static final String NODES = "StatefulSet shop";
     private static final String CONTAINER = "/spec/template/spec/containers/0";
 
-    private static final String EVERYTHING =
-            """
+    private static final String EVERYTHING = """
             replicas: 5
             image: {repository: my/aitta, tag: "1.2", pullPolicy: Always}
             imagePullSecrets: [{name: my-registry}]
@@ -76,8 +75,7 @@ class ChartTest {
             postgres: {enabled: true, port: 6432}
             """;
 
-    private static final String MINIMAL =
-            """
+    private static final String MINIMAL = """
             replicas: 1
             security: {enabled: false}
             networkPolicy: {enabled: false}
@@ -347,12 +345,10 @@ class ChartTest {
     @Test
     void backupAndRestoreEachGetTheirOwnKeyFile() throws Exception {
         for (boolean follows : List.of(false, true)) {
-            var objects = render(
-                    """
+            var objects = render("""
                     backup: {location: 's3://backups/new', keySecret: new-key, follow: %s}
                     restore: {location: 's3://backups/old', keySecret: old-key}
-                    """
-                            .formatted(follows));
+                    """.formatted(follows));
             var secrets = Map.of(
                     follows ? "Deployment shop-backup" : "CronJob shop-backup",
                     "new-key",

@@ -63,8 +63,7 @@ class CheckRestartTest {
                 '--timeout 1m node list') echo 'NODE STATE
                 %s' ;;
                 '--timeout 1m node can-stop --allow-downtime '*) echo "$6"; [ "$6" != %s ] ;;
-                """
-                .formatted(nodes, mayNotStop);
+                """.formatted(nodes, mayNotStop);
     }
 
     /**

@@ -53,15 +53,12 @@ final class KubernetesApi implements AutoCloseable {
         try (var free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             port = free.getLocalPort();
         }
-        Files.writeString(
-                kubeconfig(),
-                """
+        Files.writeString(kubeconfig(), """
                 clusters: [{name: test, cluster: {server: "https://127.0.0.1:%d", insecure-skip-tls-verify: true}}]
                 users: [{name: test, user: {token: "%s"}}]
                 contexts: [{name: test, context: {cluster: test, user: test}}]
                 current-context: test
-                """
-                        .formatted(port, token));
+                """.formatted(port, token));
         serve(
                 "kube-apiserver",
                 "--etcd-servers=" + etcd,

@@ -10,8 +10,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** The decisions of the chart's script for scaling down, with an {@code aitta} that prints its arguments. */
 @Timeout(60)
 class ScaleDownTest {
-    private static final String NODES =
-            """
+    private static final String NODES = """
             NODE     STATE
             db-0     up
             db-10    down

@@ -97,9 +97,7 @@ class ScriptsTest {
     @Test
     void aRollingRestartTakesAWholeZoneOnlyIfItsMaintenanceIsGranted() throws Exception {
         assertThat(rollingRestart("echo restart >> " + dir.resolve("steps"))).isZero();
-        assertThat(dir.resolve("steps"))
-                .hasContent(
-                        """
+        assertThat(dir.resolve("steps")).hasContent("""
                         --within 5s n1 n5
                         restart
                         restart
@@ -125,9 +123,7 @@ class ScriptsTest {
      * whole. The fake adds its requests for maintenance to the file "steps". Returns the exit code.
      */
     private int rollingRestart(String restart) throws Exception {
-        var aitta = Files.writeString(
-                dir.resolve("aitta"),
-                """
+        var aitta = Files.writeString(dir.resolve("aitta"), """
                 #!/bin/sh
                 case $* in
                 'node list --timeout 1m') cat <<END ;;
@@ -144,8 +140,7 @@ class ScriptsTest {
                 wait-healthy*) ;;
                 *) exit 9 ;;
                 esac
-                """
-                        .formatted(dir.resolve("steps")));
+                """.formatted(dir.resolve("steps")));
         assertThat(aitta.toFile().setExecutable(true)).isTrue();
         var builder = new ProcessBuilder(
                         DeployFiles.DEPLOY.resolve("rolling-restart").toString(), "--restart", restart)

@@ -91,8 +91,10 @@ class WatchedMetricsTest {
     void theDashboardUsesMetricsThatExist() throws IOException {
         JsonNode dashboard = new ObjectMapper().readTree(DASHBOARD.toFile());
         var expressions = new ArrayList<String>();
-        dashboard.get("panels").forEach(panel -> panel.path("targets")
-                .forEach(target -> expressions.add(target.get("expr").asText())));
+        dashboard
+                .get("panels")
+                .forEach(panel -> panel.path("targets")
+                        .forEach(target -> expressions.add(target.get("expr").asText())));
         dashboard
                 .at("/templating/list")
                 .forEach(variable -> expressions.add(variable.get("query").asText()));

@@ -33,8 +33,9 @@ class ApiReferenceTest {
         var comments = new ProtoComments();
         for (String page : PAGES.keySet()) {
             String api = new ApiMarkdown(page, PAGES, comments).api();
-            assertThat(api.lines().filter(line -> line.startsWith("### ")).map(heading -> heading.replace(".", "")
-                            .toLowerCase(Locale.ROOT)))
+            assertThat(api.lines()
+                            .filter(line -> line.startsWith("### "))
+                            .map(heading -> heading.replace(".", "").toLowerCase(Locale.ROOT)))
                     .as("the anchors of %s", page)
                     .doesNotHaveDuplicates();
             GeneratedBlock.check(REFERENCE.resolve(page), "api", api);

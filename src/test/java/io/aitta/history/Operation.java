@@ -203,9 +203,10 @@ public interface Operation {
 
         @Override
         public Transition on(State state, When when) {
-            boolean holds = compares.stream().allMatch(compare -> when.find(state, compare.key())
-                    .map(State.Held::value)
-                    .equals(compare.expected()));
+            boolean holds = compares.stream()
+                    .allMatch(compare -> when.find(state, compare.key())
+                            .map(State.Held::value)
+                            .equals(compare.expected()));
             var after = state;
             var responses = new ArrayList<Response>();
             for (var operation : holds ? then : otherwise) {

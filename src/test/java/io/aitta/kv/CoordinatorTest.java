@@ -141,8 +141,10 @@ class CoordinatorTest {
         var responses = new ArrayList<>(table.turn(batch, batch).responses());
         responses.addAll(table.turn(batch).responses());
 
-        assertThat(responses).hasSize(3).allSatisfy(outcomes -> assertThat(outcomes)
-                .containsExactly(responses.get(0).get(0)));
+        assertThat(responses)
+                .hasSize(3)
+                .allSatisfy(outcomes ->
+                        assertThat(outcomes).containsExactly(responses.get(0).get(0)));
         assertThat(table.partitions.get(0).read(a)).contains("1");
     }
 

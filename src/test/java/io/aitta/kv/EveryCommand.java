@@ -12,8 +12,7 @@ import java.util.stream.IntStream;
 /** A valid call of nearly every data command. {@code DiskWaitsTest} checks that no new command is missing. */
 public final class EveryCommand {
     /** Commands on collections with a row for each element. The file every-write.txt has the writes on small ones. */
-    private static final String ON_LARGE_VALUES =
-            """
+    private static final String ON_LARGE_VALUES = """
             get s; mget s n; strlen s; getrange s 20000 20001; substr s 0 1; getbit s 7; bitcount s; bitpos s 1; digest s
             bitfield_ro s get u8 0; lcs n n; exists s; type s; ttl s; pttl s; expiretime s; pexpiretime s; touch s; dump h
             setrange s 17000 x; append s x; setbit s 200000 1; copy s s2; set s2 small

@@ -296,9 +296,10 @@ public final class MemoryState implements RowReader {
     /** The rows of each session, by client id and slot. */
     Map<ByteString, Map<Integer, ByteString>> sessionRows() {
         var sessions = new HashMap<ByteString, Map<Integer, ByteString>>();
-        forEach(RowLayout.SESSION, (key, row) -> sessions.computeIfAbsent(
-                        RowLayout.clientIdOf(key), client -> new TreeMap<>())
-                .put(RowLayout.slotOf(key), ByteString.copyFrom(row)));
+        forEach(
+                RowLayout.SESSION,
+                (key, row) -> sessions.computeIfAbsent(RowLayout.clientIdOf(key), client -> new TreeMap<>())
+                        .put(RowLayout.slotOf(key), ByteString.copyFrom(row)));
         return sessions;
     }
 

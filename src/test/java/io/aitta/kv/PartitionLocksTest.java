@@ -338,9 +338,11 @@ class PartitionLocksTest {
                 .setWrites(TurnWrites.newBuilder().setTurn(turn(1)).addAllChanges(push)));
 
         assertThat(granted.getRows(0).getRow()).isEmpty();
-        assertThat(state.unacknowledged()).singleElement().satisfies(delivery -> assertThat(
-                        Commands.texts(Outcome.parseFrom(delivery.getOutcome()).getRedis()))
-                .containsExactly("queue", "job"));
+        assertThat(state.unacknowledged())
+                .singleElement()
+                .satisfies(delivery -> assertThat(Commands.texts(
+                                Outcome.parseFrom(delivery.getOutcome()).getRedis()))
+                        .containsExactly("queue", "job"));
     }
 
     @Test

@@ -85,8 +85,9 @@ class RememberedRequestsTest {
         assertThat(rejections)
                 .extracting(outcome -> outcome.getRejected().getReason())
                 .containsOnly(ErrorReason.NOT_A_NUMBER);
-        assertThat(state.apply(1, attempts)).isEqualTo(rejections).allMatch(outcome -> outcome.getRejected()
-                .getIsFinal());
+        assertThat(state.apply(1, attempts))
+                .isEqualTo(rejections)
+                .allMatch(outcome -> outcome.getRejected().getIsFinal());
         assertThat(state.read("n")).isEmpty();
     }
 

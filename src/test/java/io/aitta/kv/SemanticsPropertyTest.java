@@ -217,10 +217,12 @@ class SemanticsPropertyTest {
                     values.put(key, cell(change).setValue(change.getValue()).build());
                 }
                 case EXPIRY_CHANGED ->
-                    assertThat(values.computeIfPresent(key, (same, value) -> value.toBuilder()
-                                    .setVersion(change.getVersion())
-                                    .setExpiresAtMillis(change.getExpiresAtMillis())
-                                    .build()))
+                    assertThat(values.computeIfPresent(
+                                    key,
+                                    (same, value) -> value.toBuilder()
+                                            .setVersion(change.getVersion())
+                                            .setExpiresAtMillis(change.getExpiresAtMillis())
+                                            .build()))
                             .isNotNull();
                 case DELETE, EXPIRED -> {
                     fields.remove(key);
@@ -282,9 +284,12 @@ class SemanticsPropertyTest {
                 ofRedis(),
                 ofRedis(),
                 ranges().map(range -> operation().setDeleteRange(range).build()),
-                Arbitraries.integers().between(1, 5).map(limit -> operation()
-                        .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(limit))
-                        .build()),
+                Arbitraries.integers()
+                        .between(1, 5)
+                        .map(limit -> operation()
+                                .setRemoveExpired(
+                                        RemoveExpiredOperation.newBuilder().setLimit(limit))
+                                .build()),
                 Combinators.combine(
                                 compares().list().ofMaxSize(2),
                                 writes().list().ofMaxSize(4),
@@ -466,27 +471,30 @@ class SemanticsPropertyTest {
     }
 
     private static Arbitrary<ExpireRequest> expires() {
-        return Combinators.combine(keys(), timesToLive()).as((key, timeToLive) -> ExpireRequest.newBuilder()
-                .setKey(key)
-                .setTimeToLiveMillis(timeToLive)
-                .build());
+        return Combinators.combine(keys(), timesToLive())
+                .as((key, timeToLive) -> ExpireRequest.newBuilder()
+                        .setKey(key)
+                        .setTimeToLiveMillis(timeToLive)
+                        .build());
     }
 
     private static Arbitrary<DeleteRangeOperation> ranges() {
         var ends = Arbitraries.of("", "a", "ab", "b", "bb", "d").map(SemanticsPropertyTest::utf8);
-        return Combinators.combine(ends, ends).as((from, to) -> DeleteRangeOperation.newBuilder()
-                .setFrom(from)
-                .setTo(to)
-                .build());
+        return Combinators.combine(ends, ends)
+                .as((from, to) -> DeleteRangeOperation.newBuilder()
+                        .setFrom(from)
+                        .setTo(to)
+                        .build());
     }
 
     private static Arbitrary<Condition> conditions() {
         return Arbitraries.oneOf(
                 Arbitraries.of(true, false)
                         .map(exists -> Condition.newBuilder().setExists(exists).build()),
-                Arbitraries.longs().between(0, 8).map(version -> Condition.newBuilder()
-                        .setVersion(version)
-                        .build()),
+                Arbitraries.longs()
+                        .between(0, 8)
+                        .map(version ->
+                                Condition.newBuilder().setVersion(version).build()),
                 values().map(value -> Condition.newBuilder().setValue(value).build()));
     }
 

@@ -78,31 +78,20 @@ public final class SizedRequests {
 
     private List<Request> scripts() {
         return List.of(
-                script(
-                        "a sum that fails on nil",
-                        """
+                script("a sum that fails on nil", """
                         local sum = 0
                         for _, id in ipairs(redis.call('smembers', 'ids')) do sum = sum + redis.call('get', 'price:' .. id) end
-                        return sum"""),
-                script(
-                        "a chain of keys",
-                        """
+                        return sum"""), script("a chain of keys", """
                         local id, length = 'head', 0
                         while id ~= 'end' do id, length = redis.call('get', 'next:' .. id), length + 1 end
-                        return length"""),
-                script(
-                        "a loop of pops",
-                        """
+                        return length"""), script("a loop of pops", """
                         for i = 1, N / 2 do
                           redis.call('hincrby', 'job:' .. redis.call('rpoplpush', 'wait', 'active'), 'tries', 1)
                         end"""));
     }
 
     private List<Request> removals() {
-        return List.of(
-                script(
-                        "a cleanup of old jobs",
-                        """
+        return List.of(script("a cleanup of old jobs", """
                         local removed = 0
                         for _, id in ipairs(redis.call('zrange', 'delayed', 0, -1)) do
                           if redis.call('hget', 'job:' .. id, 'at') % 2 == 0 then
@@ -110,8 +99,7 @@ public final class SizedRequests {
                             redis.call('zrem', 'delayed', id)
                           end
                         end
-                        return removed"""),
-                command("del", each(i -> List.of("next:" + i))));
+                        return removed"""), command("del", each(i -> List.of("next:" + i))));
     }
 
     private List<Integer> shuffled() {

@@ -134,8 +134,9 @@ class TemporaryKeysTest {
                 multi("zunionstore %2$s 1 %1$s; zrange %2$s 7 7; del %2$s".formatted(source, temporary))));
 
         assertThat(Commands.texts(outcome.getRedis().getElements(1))).containsExactly("m7");
-        assertThat(table.lockRequests()).anyMatch(request -> request.getWrites().getChangesList().stream()
-                .anyMatch(change -> change.getEvent().equals("zunionstore")));
+        assertThat(table.lockRequests())
+                .anyMatch(request -> request.getWrites().getChangesList().stream()
+                        .anyMatch(change -> change.getEvent().equals("zunionstore")));
         assertThat(table.lockRequests())
                 .flatMap(request -> request.getWrites().getChangesList())
                 .noneMatch(change -> change.getKey().toStringUtf8().equals(temporary) && change.getFieldsCount() > 0);

@@ -21,8 +21,7 @@ final class TurnCommands {
     private static final String PADDING = " ".repeat(300);
 
     /** Runs commands that are given as their length and their arguments. No key is declared. */
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             local replies, i = {}, 1
             while i <= #ARGV do
               local n = tonumber(ARGV[i])
@@ -34,8 +33,7 @@ final class TurnCommands {
               end
               i = i + n + 1
             end
-            return replies"""
-                    .formatted(TurnWorld.KEYS);
+            return replies""".formatted(TurnWorld.KEYS);
 
     private static final RedisCommand EVAL = Commands.script(SCRIPT);
 

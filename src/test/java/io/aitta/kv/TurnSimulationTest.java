@@ -20,9 +20,11 @@ class TurnSimulationTest {
     @Simulator(minSeeds = 24, weight = 2)
     void everyHistoryIsStrictlySerializable() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(8, seed -> new TurnWorld(seed, TurnBug.NONE, Seeds.isRepeating())
-                .run()
-                .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
+        Seeds.each(
+                8,
+                seed -> new TurnWorld(seed, TurnBug.NONE, Seeds.isRepeating())
+                        .run()
+                        .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
         System.out.println("In all worlds: " + counts);
     }
 
@@ -30,9 +32,11 @@ class TurnSimulationTest {
     @Simulator(minSeeds = 16, weight = 2)
     void forcedRecoveriesLeaveSoundPartitionsAndReportTheIncompleteTurns() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(4, seed -> new TurnWorld(seed, TurnBug.NONE, Seeds.isRepeating())
-                .runWithRecoveries()
-                .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
+        Seeds.each(
+                4,
+                seed -> new TurnWorld(seed, TurnBug.NONE, Seeds.isRepeating())
+                        .runWithRecoveries()
+                        .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
         System.out.println("In all worlds: " + counts);
     }
 

@@ -147,9 +147,9 @@ class WatermarkReaderTest {
     @Test
     void aLargeReadArrivesInPagesWithinItsMemoryAndItsLimit() {
         write("mset", "a", "a".repeat(1_000), "b", "b".repeat(1_000));
-        var mget = command(
-                Stream.concat(Stream.of("mget"), IntStream.range(0, 5_000).mapToObj(i -> i % 2 == 0 ? "a" : "b"))
-                        .toArray());
+        var mget = command(Stream.concat(
+                        Stream.of("mget"), IntStream.range(0, 5_000).mapToObj(i -> i % 2 == 0 ? "a" : "b"))
+                .toArray());
         var get = Commands.read(mget).toBuilder().setMaxReplyBytes(8 << 20);
         get.getRedisBuilder().getTableBuilder().setMaxRequestBytes(8 << 20);
 

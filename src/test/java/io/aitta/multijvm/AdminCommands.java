@@ -146,8 +146,10 @@ final class AdminCommands {
 
     /** Returns when no replica is moving or waiting to move, and every partition has a primary and all its replicas. */
     void awaitSettled() {
-        Await.until(() -> "nothing is left to be moved: " + unsettled(), SETTLING, () -> unsettled()
-                .isEmpty());
+        Await.until(
+                () -> "nothing is left to be moved: " + unsettled(),
+                SETTLING,
+                () -> unsettled().isEmpty());
     }
 
     /** Repeats {@code aitta check --deep} until it has compared all replicas, and asserts that they are equal. */

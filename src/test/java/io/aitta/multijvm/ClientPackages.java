@@ -21,8 +21,7 @@ record ClientPackages(Path dir) {
     private static final Path GO_LIBRARIES = Path.of("/usr/share/gocode");
 
     /** pip installs without an index, and finds the wheel's dependencies in the Python of AITTA_TEST_PYTHON. */
-    private static final String INSTALL =
-            """
+    private static final String INSTALL = """
             "$SOURCE/client/build" python .
             "$PYTHON" -m venv --system-site-packages --without-pip venv
             venv/bin/python -m pip install --quiet --no-index aitta_client-*.whl

@@ -299,8 +299,11 @@ final class Cluster implements AutoCloseable {
     Cluster start() {
         nodes.forEach(this::begin);
         awaitReady(nodes);
-        Await.until("each partition has a primary", READY_LIMIT, () -> topology().getPartitionsList().stream()
-                .allMatch(partition -> primaryOf(partition).isPresent()));
+        Await.until(
+                "each partition has a primary",
+                READY_LIMIT,
+                () -> topology().getPartitionsList().stream()
+                        .allMatch(partition -> primaryOf(partition).isPresent()));
         return this;
     }
 
@@ -320,8 +323,9 @@ final class Cluster implements AutoCloseable {
         }
         settings.addAll(plan.with(moreSettings).settings());
         node.begin(
-                plan.jvm().map(own -> Stream.concat(own.stream(), NodeClasses.options().stream())
-                        .toList()),
+                plan.jvm()
+                        .map(own -> Stream.concat(own.stream(), NodeClasses.options().stream())
+                                .toList()),
                 seeds.stream().map(ClusterNode::clusterAddress).toList(),
                 settings);
     }

@@ -124,8 +124,12 @@ class ClusterCostIT {
         if (cluster.nodes().size() < 3) {
             cluster.grow(1);
         }
-        Await.until("the node is down", LIMIT, () -> cluster.topology().getNodesList().stream()
-                .anyMatch(node -> node.getId().equals(lost.id) && node.getState() == NodeState.NODE_STATE_DOWN));
+        Await.until(
+                "the node is down",
+                LIMIT,
+                () -> cluster.topology().getNodesList().stream()
+                        .anyMatch(
+                                node -> node.getId().equals(lost.id) && node.getState() == NodeState.NODE_STATE_DOWN));
 
         long begun = System.nanoTime();
         var removal = admin(cluster)
@@ -133,10 +137,13 @@ class ClusterCostIT {
                         .setNode(lost.id)
                         .setForce(true)
                         .build());
-        Await.until("its replicas are rebuilt", LIMIT, () -> cluster.topologyOf(cluster.node(orchestrator))
-                .filter(topology -> topology.getNodesList().stream()
-                        .noneMatch(node -> node.getId().equals(lost.id)))
-                .isPresent());
+        Await.until(
+                "its replicas are rebuilt",
+                LIMIT,
+                () -> cluster.topologyOf(cluster.node(orchestrator))
+                        .filter(topology -> topology.getNodesList().stream()
+                                .noneMatch(node -> node.getId().equals(lost.id)))
+                        .isPresent());
         stage.say(
                 "%d replicas of a lost node are rebuilt in %.1f s and %d epochs",
                 removal.getReplicasToReplace(),

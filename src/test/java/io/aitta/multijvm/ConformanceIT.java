@@ -176,10 +176,13 @@ class ConformanceIT {
                     .tls(ca.authority())
                     .token(writer)
                     .build()) {
-                Await.until("the node serves", Cluster.READY_LIMIT, () -> client.table("default")
-                        .multiSet(Map.of("a", "", "b", ""))
-                        .handle((outcomes, failure) -> failure == null)
-                        .join());
+                Await.until(
+                        "the node serves",
+                        Cluster.READY_LIMIT,
+                        () -> client.table("default")
+                                .multiSet(Map.of("a", "", "b", ""))
+                                .handle((outcomes, failure) -> failure == null)
+                                .join());
                 client.admin()
                         .createUser(CreateUserRequest.newBuilder()
                                 .setName("app")
@@ -297,8 +300,9 @@ class ConformanceIT {
             TimeUnit.MILLISECONDS.sleep(50);
         }
         var last = lastChanges();
-        awaitEach("sees visit " + visits + " while " + state, output -> last.stream()
-                .allMatch(output::contains));
+        awaitEach(
+                "sees visit " + visits + " while " + state,
+                output -> last.stream().allMatch(output::contains));
         stage.say("all services work while %s", state);
         // The next fault meets these writes, and events for which the watches have no token yet.
         IntStream.range(0, 10).forEach(i -> visit());

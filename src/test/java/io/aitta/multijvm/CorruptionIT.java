@@ -131,10 +131,13 @@ class CorruptionIT {
             return node.get("/ready").orElseThrow().body().contains("the store is corrupt");
         });
         Probes.awaitFailure(node, "/ready", "it has the last copy of single@");
-        Await.pollingSlowly(() -> "check names the node: " + shell.run("check").out(), LIMIT, () -> shell.run("check")
-                .out()
-                .lines()
-                .anyMatch(line -> line.contains(node.id) && line.contains("it has the last copy of single@")));
+        Await.pollingSlowly(
+                () -> "check names the node: " + shell.run("check").out(),
+                LIMIT,
+                () -> shell.run("check")
+                        .out()
+                        .lines()
+                        .anyMatch(line -> line.contains(node.id) && line.contains("it has the last copy of single@")));
         Probes.assertPasses(node, "/alive");
         assertAllKeysAreRead(table);
         assertThat(setAside(node)).isEmpty();

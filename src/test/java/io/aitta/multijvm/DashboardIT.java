@@ -116,8 +116,11 @@ class DashboardIT {
         var table = stage.ownTable();
         open();
         // The epoch may still change shortly after tables were created or dropped.
-        Await.until("the page's epoch is the cluster's", CLIENT_LIMIT, () -> page.text("#cluster-version")
-                .endsWith(", epoch " + cluster.topology().getEpoch()));
+        Await.until(
+                "the page's epoch is the cluster's",
+                CLIENT_LIMIT,
+                () -> page.text("#cluster-version")
+                        .endsWith(", epoch " + cluster.topology().getEpoch()));
         var topology = cluster.topology();
         assertThat(page.texts("#cluster-map .node-name")).containsExactly("n1", "n2", "n3");
         assertThat(page.texts("#cluster-map .state")).containsOnly("up");
@@ -543,8 +546,10 @@ class DashboardIT {
 
     private void awaitTiles(List<String> tiles) {
         Supplier<List<String>> shown = () -> page.texts(".tile b").subList(0, tiles.size());
-        Await.until(() -> "the tiles " + shown.get() + " are " + tiles, Cluster.READY_LIMIT, () -> shown.get()
-                .equals(tiles));
+        Await.until(
+                () -> "the tiles " + shown.get() + " are " + tiles,
+                Cluster.READY_LIMIT,
+                () -> shown.get().equals(tiles));
     }
 
     /** @param absent what {@code aitta check} says after the number of nodes */
@@ -612,9 +617,9 @@ class DashboardIT {
         }
         assertThat(page.text("[data-tile='Nodes up'] b")).isEqualTo("99 of 100");
         assertThat(page.texts(".zone h3")).containsExactly("Zone z0", "Zone z1", "Zone z2");
-        var busiest =
-                Collections.max(large.usage().nodes().entrySet(), Comparator.comparingDouble(node -> node.getValue()
-                        .loadShare()));
+        var busiest = Collections.max(
+                large.usage().nodes().entrySet(),
+                Comparator.comparingDouble(node -> node.getValue().loadShare()));
         assertThat(page.texts(".zone tbody th"))
                 .hasSize(18)
                 .contains("n41", "n100", busiest.getKey().value());
@@ -833,8 +838,7 @@ class DashboardIT {
     @Test
     void oneSlowResponseDoesNotDelayTheNextPoll() {
         open();
-        page.evaluate(
-                """
+        page.evaluate("""
                 (() => {
                   const send = window.fetch;
                   let respondedAt = null;
@@ -866,8 +870,10 @@ class DashboardIT {
         page.await("said('#attention').includes('n3 is ') && said('[data-tile=\"Nodes up\"] b') === '2 of 3'");
         page.await("all('.node[data-node=\"n3\"] .cell:not([data-flag=\"bad\"])').length === 0");
         // New primaries are elected only after the loss of the node is noticed.
-        Await.until(() -> "no primary is shown on n3: " + shownPrimaries(), LOST_LIMIT, () -> shownPrimaries().stream()
-                .noneMatch(primary -> primary.endsWith(" n3")));
+        Await.until(
+                () -> "no primary is shown on n3: " + shownPrimaries(),
+                LOST_LIMIT,
+                () -> shownPrimaries().stream().noneMatch(primary -> primary.endsWith(" n3")));
         awaitPrimariesAreShown();
         assertThat(page.evaluate("document.title").asText()).startsWith("(");
 

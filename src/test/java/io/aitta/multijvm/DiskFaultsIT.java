@@ -132,7 +132,9 @@ class DiskFaultsIT {
             for (var hanging : List.of(disks.subList(0, 2), disks)) {
                 hanging.forEach(LoopDisk::freeze);
                 Await.until(
-                        "a write is rejected", Timing.allowed(Duration.ofSeconds(9)), () -> failureOfWrite(table, "key")
+                        "a write is rejected",
+                        Timing.allowed(Duration.ofSeconds(9)),
+                        () -> failureOfWrite(table, "key")
                                 .filter(failure -> failure.reason().equals(ErrorReason.DISK_STALLED))
                                 .isPresent());
                 hanging.forEach(LoopDisk::thaw);

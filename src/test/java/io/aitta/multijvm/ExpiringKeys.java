@@ -61,9 +61,13 @@ final class ExpiringKeys implements AutoCloseable {
 
     private ExpiringKeys(Cluster cluster, String table) {
         var client = cluster.client(Duration.ofSeconds(2)).table(table);
-        readers.add(new Reader("strong", true, keys -> client.multiGet(keys).await().stream()
-                .map(outcome -> outcome instanceof ReadOutcome.Failed ? null : outcome instanceof ReadOutcome.Found)
-                .toList()));
+        readers.add(new Reader(
+                "strong",
+                true,
+                keys -> client.multiGet(keys).await().stream()
+                        .map(outcome ->
+                                outcome instanceof ReadOutcome.Failed ? null : outcome instanceof ReadOutcome.Found)
+                        .toList()));
         for (var node : cluster.nodes()) {
             readers.add(new Reader(node.id, false, keys -> ask(node, table, keys)));
         }

@@ -65,8 +65,8 @@ final class HeavyClient {
         // A request within the limit, whose results are far beyond it.
         var key = Load.bytes("beyond/{transaction}");
         var reads = Stream.generate(() -> Operation.get(key)).limit(1_000);
-        beyondLimits.add(
-                table.transaction(Transaction.of(Stream.concat(Stream.of(Operation.set(key, bytes(400_000))), reads)
+        beyondLimits.add(table.transaction(Transaction.of(
+                Stream.concat(Stream.of(Operation.set(key, bytes(400_000))), reads)
                         .toArray(Operation[]::new))));
     }
 

@@ -68,8 +68,10 @@ class LostCoordinatorIT {
                 LIMIT,
                 () -> shell.runLine("node remove " + lost.id + " --force --yes").status() == 0);
         cluster.forget(lost);
-        Await.until(() -> "check advises: " + check(shell), LIMIT, () -> check(shell)
-                .contains("lost all its replicas"));
+        Await.until(
+                () -> "check advises: " + check(shell),
+                LIMIT,
+                () -> check(shell).contains("lost all its replicas"));
         var advice = ADVICE.matcher(check(shell));
         assertThat(advice.find()).isTrue();
         stage.say("%s", succeeds(shell, advice.group(1) + " --yes-i-accept-loss"));
@@ -79,8 +81,10 @@ class LostCoordinatorIT {
         assertThat(table.execute("MGET", "a", "b").await().getElementsList())
                 .extracting(value -> value.getText().toStringUtf8())
                 .containsExactly("last", "last");
-        Await.until(() -> "the table is well: " + check(shell), LIMIT, () -> !check(shell)
-                .matches("(?s).*\\bt/(\\d|coordinator).*"));
+        Await.until(
+                () -> "the table is well: " + check(shell),
+                LIMIT,
+                () -> !check(shell).matches("(?s).*\\bt/(\\d|coordinator).*"));
     }
 
     /** Moves the coordinator to a node without a partition of the table, and returns that node. */

@@ -105,9 +105,12 @@ class LostDiskIT {
         // The survivor gets a split by its log, but not by its topology, and then misses a write.
         Path topology = survivor.dataDir().resolve("topology.bin");
         var stored = new ClusterFile(survivor.dataDir());
-        Await.until("the survivor has stored the tables", LIMIT, () -> stored.cachedTopology()
-                .flatMap(known -> known.table("single"))
-                .isPresent());
+        Await.until(
+                "the survivor has stored the tables",
+                LIMIT,
+                () -> stored.cachedTopology()
+                        .flatMap(known -> known.table("single"))
+                        .isPresent());
         byte[] beforeSplit = Files.readAllBytes(topology);
         client.admin()
                 .splitTable(SplitTableRequest.newBuilder()
@@ -191,8 +194,10 @@ class LostDiskIT {
     private static void awaitNotReady(ClusterNode node, String reason) {
         Supplier<String> response =
                 () -> node.get("/ready").map(HttpResponse::body).orElse("no response");
-        Await.until(() -> node + " says '" + reason + "': " + response.get(), LIMIT, () -> response.get()
-                .contains(reason));
+        Await.until(
+                () -> node + " says '" + reason + "': " + response.get(),
+                LIMIT,
+                () -> response.get().contains(reason));
     }
 
     private static void awaitExit(ClusterNode node, String message) {

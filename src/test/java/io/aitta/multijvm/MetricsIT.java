@@ -95,11 +95,14 @@ class MetricsIT {
             use(client, cluster, table);
             Set<String> page = page();
             // A node only reports what happened on it, so some metrics exist only on some nodes.
-            Await.until(() -> "some node tells " + missing(page, told(nodes)), LIMIT, () -> missing(page, told(nodes))
-                    .isEmpty());
+            Await.until(
+                    () -> "some node tells " + missing(page, told(nodes)),
+                    LIMIT,
+                    () -> missing(page, told(nodes)).isEmpty());
             assertThat(missing(told(nodes), page)).as("not on the page").isEmpty();
-            assertThat(nodes).allSatisfy(node -> assertThat(get(node, "/metrics"))
-                    .contains("aitta_node_ready 1", "aitta_nodes{state=\"up\"} 3"));
+            assertThat(nodes)
+                    .allSatisfy(node -> assertThat(get(node, "/metrics"))
+                            .contains("aitta_node_ready 1", "aitta_nodes{state=\"up\"} 3"));
             infoAgrees(client, table, nodes);
         }
     }

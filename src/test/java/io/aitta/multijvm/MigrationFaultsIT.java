@@ -162,12 +162,11 @@ class MigrationFaultsIT {
             awaitStep(commands, id, MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
         }
         var met = awaitStep(commands, id, fault.step());
-        var victim =
-                switch (fault.victim()) {
-                    case ORCHESTRATOR -> cluster.orchestrator();
-                    case SOURCE -> source;
-                    case TARGET -> target;
-                };
+        var victim = switch (fault.victim()) {
+            case ORCHESTRATOR -> cluster.orchestrator();
+            case SOURCE -> source;
+            case TARGET -> target;
+        };
         cluster.kill(victim);
         cluster.diskOf(victim).cutPower();
         stage.say(

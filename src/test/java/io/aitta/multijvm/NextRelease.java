@@ -30,31 +30,19 @@ final class NextRelease {
     private static final List<Edit> EDITS = List.of(
             new Edit("common/Release", '"' + Release.CURRENT.name() + "\", ", '"' + NAME + "\", "),
             new Edit("common/Feature", "public enum Feature {", "$0 NEXT(" + VERSION + "),"),
-            new Edit(
-                    "redis/DataCommands",
-                    "ScriptCall.register(REGISTRY);",
-                    """
+            new Edit("redis/DataCommands", "ScriptCall.register(REGISTRY);", """
                     $0
                     REGISTRY.since(Feature.NEXT).add("%s", 2, GROW, Keys.ONE,
                             call -> keys -> named("incr").runNested(named("incr").with(call.from(1)), call.table(), keys));
-                    """
-                            .formatted(COMMAND)),
-            new Edit(
-                    "kv/GrpcWrite",
-                    "checks.key(key.apply(request), \"key\");",
-                    """
+                    """.formatted(COMMAND)),
+            new Edit("kv/GrpcWrite", "checks.key(key.apply(request), \"key\");", """
                     $0
                     if (key.apply(request).toStringUtf8().equals("%s")) checks.feature(Feature.NEXT, "key");
-                    """
-                            .formatted(GATED_NAME)),
-            new Edit(
-                    "topology/rules/NodeRules",
-                    "Validation.checkZone(set.getZone());",
-                    """
+                    """.formatted(GATED_NAME)),
+            new Edit("topology/rules/NodeRules", "Validation.checkZone(set.getZone());", """
                     $0
                     if (set.getZone().equals("%s")) Validation.requireFeature(topology, io.aitta.common.Feature.NEXT, "zone");
-                    """
-                            .formatted(GATED_NAME)));
+                    """.formatted(GATED_NAME)));
 
     private NextRelease() {}
 

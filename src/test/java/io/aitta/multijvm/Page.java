@@ -187,9 +187,10 @@ final class Page implements AutoCloseable {
     }
 
     void await(String condition, Duration limit) {
-        Await.until(() -> condition + "; the page says: " + evaluate("document.body.innerText"), limit, () -> evaluate(
-                        condition)
-                .asBoolean());
+        Await.until(
+                () -> condition + "; the page says: " + evaluate("document.body.innerText"),
+                limit,
+                () -> evaluate(condition).asBoolean());
     }
 
     /** Saves the visible part of the page as a PNG file. */

@@ -49,8 +49,11 @@ class PausedNodeIT {
                             .setPartitions(1)
                             .setReplicas(1)
                             .build());
-            Await.until(() -> paused + " is removed", Duration.ofSeconds(60), () -> cluster.allBut(paused).stream()
-                    .allMatch(node -> isDown(cluster.topology(List.of(node)), paused)));
+            Await.until(
+                    () -> paused + " is removed",
+                    Duration.ofSeconds(60),
+                    () -> cluster.allBut(paused).stream()
+                            .allMatch(node -> isDown(cluster.topology(List.of(node)), paused)));
             stage.say("%s is removed", paused);
             // The node serves waiting requests as soon as it resumes. It must not respond with its outdated state.
             var responses = stale.readFromTheNode();

@@ -31,8 +31,10 @@ final class Probes {
     /** Returns when all three probes have passed. */
     static void awaitHealthy(ClusterNode node) {
         for (String probe : List.of("/startup", "/ready", "/alive")) {
-            Await.until(() -> node + " passes " + probe + ": " + ask(node, probe), LIMIT, () -> ask(node, probe)
-                    .startsWith("200 "));
+            Await.until(
+                    () -> node + " passes " + probe + ": " + ask(node, probe),
+                    LIMIT,
+                    () -> ask(node, probe).startsWith("200 "));
         }
     }
 

@@ -172,14 +172,16 @@ class RecoverIT {
     }
 
     private static void awaitTheyAreMissed(Cluster cluster, Cast cast) {
-        Await.until("the orchestrator knows that two nodes are away", LIMIT, () -> cluster.topologyOf(
-                        cluster.orchestrator())
-                .filter(seen -> seen.getNodesList().stream()
-                        .filter(node -> node.getState() != NodeState.NODE_STATE_UP)
-                        .map(node -> node.getId())
-                        .toList()
-                        .containsAll(List.of(cast.back.id, cast.gone.id)))
-                .isPresent());
+        Await.until(
+                "the orchestrator knows that two nodes are away",
+                LIMIT,
+                () -> cluster.topologyOf(cluster.orchestrator())
+                        .filter(seen -> seen.getNodesList().stream()
+                                .filter(node -> node.getState() != NodeState.NODE_STATE_UP)
+                                .map(node -> node.getId())
+                                .toList()
+                                .containsAll(List.of(cast.back.id, cast.gone.id)))
+                        .isPresent());
     }
 
     private static void awaitItIsRecorded(Shell shell, long epoch, Cast cast) {

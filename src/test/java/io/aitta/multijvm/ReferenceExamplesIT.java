@@ -138,11 +138,12 @@ class ReferenceExamplesIT {
                         .body())
                 .get("paths");
         assertThat(paths).hasSizeGreaterThan(30);
-        paths.fieldNames().forEachRemaining(path -> paths.get(path).fieldNames().forEachRemaining(method -> {
-            softly.assertThat(commands.stream().anyMatch(command -> requests(command, method, path)))
-                    .as("%s %s has an example", method, path)
-                    .isTrue();
-        }));
+        paths.fieldNames()
+                .forEachRemaining(path -> paths.get(path).fieldNames().forEachRemaining(method -> {
+                    softly.assertThat(commands.stream().anyMatch(command -> requests(command, method, path)))
+                            .as("%s %s has an example", method, path)
+                            .isTrue();
+                }));
         softly.assertAll();
     }
 

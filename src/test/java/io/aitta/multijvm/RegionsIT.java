@@ -32,8 +32,10 @@ class RegionsIT {
         var shell = new Shell(east.get(0).endpoint() + "," + east.get(1).endpoint());
         succeed(shell, "region place --voters east --learners west=1 --wait --within 2m");
         assertPrimariesAndOrchestratorOn(east, cluster);
-        Await.pollingSlowly(() -> "a primary reports the lag of its learner", LIMIT, () -> east.stream()
-                .anyMatch(node -> body(node, "/metrics").contains("aitta_learner_lag_seconds{")));
+        Await.pollingSlowly(
+                () -> "a primary reports the lag of its learner",
+                LIMIT,
+                () -> east.stream().anyMatch(node -> body(node, "/metrics").contains("aitta_learner_lag_seconds{")));
         stage.say("%s", succeed(shell, "region list"));
 
         try (var load = Load.on(cluster, "default", stage.random())) {
@@ -86,9 +88,10 @@ class RegionsIT {
 
     private static void assertPrimariesAndOrchestratorOn(List<ClusterNode> region, Cluster cluster) {
         assertThat(cluster.orchestrator()).isIn(region);
-        assertThat(cluster.topology().getPartitionsList()).allMatch(partition -> partition.getReplicasList().stream()
-                .anyMatch(replica ->
-                        replica.getRole() == Role.ROLE_PRIMARY && region.contains(cluster.node(replica.getNode()))));
+        assertThat(cluster.topology().getPartitionsList())
+                .allMatch(partition -> partition.getReplicasList().stream()
+                        .anyMatch(replica -> replica.getRole() == Role.ROLE_PRIMARY
+                                && region.contains(cluster.node(replica.getNode()))));
     }
 
     private static String body(ClusterNode node, String path) {

@@ -29,8 +29,7 @@ class ReleaseChecksIT {
         Prerequisites.require(Programs.find("git").isPresent(), "git");
         version = found("<artifactId>aitta</artifactId>\\s*<version>([^<]+)<", AITTA_POM);
         Files.createDirectories(dir.resolve("tree/client/node"));
-        var result = shell(
-                """
+        var result = shell("""
                 (cd "$SOURCE" && cp -R pom.xml README.md CHANGELOG.md deploy docs tools "$TREE" && cp client/pom.xml "$TREE/client")
                 cp "$SOURCE/client/node/package.json" "$TREE/client/node"
                 git init -q && git add . && git commit -qm copy

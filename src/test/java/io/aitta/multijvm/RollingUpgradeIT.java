@@ -226,10 +226,13 @@ class RollingUpgradeIT {
         rejected("upgrade finalize", "add --yes");
         load.beBusy(Duration.ofSeconds(2));
         assertThat(run("upgrade finalize --yes")).startsWith("the cluster version is now " + NextRelease.VERSION);
-        Await.until(() -> "every node knows the new version", LIMIT, () -> cluster.nodes().stream()
-                .allMatch(node -> cluster.topologyOf(node)
-                        .filter(known -> known.getClusterVersion() == NextRelease.VERSION)
-                        .isPresent()));
+        Await.until(
+                () -> "every node knows the new version",
+                LIMIT,
+                () -> cluster.nodes().stream()
+                        .allMatch(node -> cluster.topologyOf(node)
+                                .filter(known -> known.getClusterVersion() == NextRelease.VERSION)
+                                .isPresent()));
         for (int node = 1; node <= 3; node++) {
             assertThat(redis(node, NextRelease.COMMAND + " counter")).isEqualTo((long) node);
         }

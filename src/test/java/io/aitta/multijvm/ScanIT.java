@@ -44,8 +44,11 @@ class ScanIT {
         client = cluster.client(LIMIT);
         table = client.table(stage.ownTable());
         cluster.nodes().forEach(node -> ports.add(new RespClient(node.redisAddress())));
-        Await.until("all nodes know the table", LIMIT, () -> ports.stream()
-                .allMatch(port -> port.call("SELECT", table.name()).equals("OK")));
+        Await.until(
+                "all nodes know the table",
+                LIMIT,
+                () -> ports.stream()
+                        .allMatch(port -> port.call("SELECT", table.name()).equals("OK")));
     }
 
     @AfterEach

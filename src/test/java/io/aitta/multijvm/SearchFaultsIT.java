@@ -47,8 +47,11 @@ class SearchFaultsIT {
                 .start();
         var admin = new AdminCommands(cluster);
         try (var redis = new RespClient(cluster.node(1).redisAddress())) {
-            Await.until("the index is created", LIMIT, () -> List.of("OK", "-Index already exists")
-                    .contains(call(redis, "FT.CREATE pairs PREFIX 1 p: SCHEMA round NUMERIC side TAG")));
+            Await.until(
+                    "the index is created",
+                    LIMIT,
+                    () -> List.of("OK", "-Index already exists")
+                            .contains(call(redis, "FT.CREATE pairs PREFIX 1 p: SCHEMA round NUMERIC side TAG")));
             assertThat(call(redis, "FT.CREATE quiet PREFIX 1 q: SCHEMA words TEXT"))
                     .isEqualTo("OK");
             for (int i = 0; i < QUIET_KEYS; i++) {
@@ -58,8 +61,11 @@ class SearchFaultsIT {
         load = CompletableFuture.runAsync(this::writeAndSearch, work -> new Thread(work).start());
         try {
             awaitSearches("the start");
-            Await.until("all indexes are committed", LIMIT, () -> cluster.nodes().stream()
-                    .allMatch(node -> !segmentsOfQuiet(node).isEmpty()));
+            Await.until(
+                    "all indexes are committed",
+                    LIMIT,
+                    () -> cluster.nodes().stream()
+                            .allMatch(node -> !segmentsOfQuiet(node).isEmpty()));
 
             var first = primary();
             cluster.kill(first);
@@ -78,10 +84,15 @@ class SearchFaultsIT {
             assertThat(segmentsOfQuiet(other)).as("files after a restart").isEqualTo(before);
 
             admin.removeReplica("default", 0, first.id());
-            Await.until("the removed replica's indexes are deleted", LIMIT, () -> files(first)
-                    .isEmpty());
-            Await.until("the replica is removed", LIMIT, () -> admin.migrations().getMigrationsList().stream()
-                    .noneMatch(move -> move.getEndedMillis() == 0));
+            Await.until(
+                    "the removed replica's indexes are deleted",
+                    LIMIT,
+                    () -> files(first).isEmpty());
+            Await.until(
+                    "the replica is removed",
+                    LIMIT,
+                    () -> admin.migrations().getMigrationsList().stream()
+                            .noneMatch(move -> move.getEndedMillis() == 0));
             admin.addReplica("default", 0, first.id());
             admin.awaitSettled();
             serveFrom(first, admin);

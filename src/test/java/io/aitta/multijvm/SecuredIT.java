@@ -120,7 +120,9 @@ class SecuredIT {
 
             writeTokens(line("ops", admin, "admin"));
             Await.until(
-                    "a token that was taken back is not taken any more", Duration.ofSeconds(20), () -> "UNKNOWN_TOKEN"
+                    "a token that was taken back is not taken any more",
+                    Duration.ofSeconds(20),
+                    () -> "UNKNOWN_TOKEN"
                             .equals(reasonOf(
                                     () -> reading.table("default").get(KEY).await())));
         }
@@ -128,8 +130,9 @@ class SecuredIT {
             assertThat(node.log()).doesNotContain(UserSyntax.TOKEN_PREFIX, UserSyntax.HASH_PREFIX);
         }
         // The node with the primary rejected the write, and any node may have had the primary.
-        assertThat(nodes).anySatisfy(node -> assertThat(node.log())
-                .contains("rejected: who=reader from=127.0.0.1:", "PERMISSION_DENIED"));
+        assertThat(nodes)
+                .anySatisfy(node ->
+                        assertThat(node.log()).contains("rejected: who=reader from=127.0.0.1:", "PERMISSION_DENIED"));
     }
 
     /** Whether the TLS handshake has failed because the cluster does not accept the untrusted node's certificate. */
@@ -256,8 +259,11 @@ class SecuredIT {
         assertRevocationEndsConnections(ca, n1, n3, second);
 
         assertThat(get(http, n3, greeting, second).statusCode()).isEqualTo(401);
-        Await.until("the audit log has the revocation", Cluster.READY_LIMIT, () -> nodes.stream()
-                .anyMatch(node -> node.log().contains("Admin/RevokeUser\" outcome=done detail=\"name: 'app'")));
+        Await.until(
+                "the audit log has the revocation",
+                Cluster.READY_LIMIT,
+                () -> nodes.stream()
+                        .anyMatch(node -> node.log().contains("Admin/RevokeUser\" outcome=done detail=\"name: 'app'")));
     }
 
     /** @param token of a user who may read all tables */
@@ -299,8 +305,10 @@ class SecuredIT {
                     + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun) + " ms");
             assertThat(catchThrowable(() -> blocked.getConnection().getOne()))
                     .isInstanceOf(JedisConnectionException.class);
-            Await.until("the node has no connection of the user", Cluster.READY_LIMIT, () -> !observer.clientList()
-                    .contains("user=app"));
+            Await.until(
+                    "the node has no connection of the user",
+                    Cluster.READY_LIMIT,
+                    () -> !observer.clientList().contains("user=app"));
         } finally {
             threads.shutdownNow();
         }

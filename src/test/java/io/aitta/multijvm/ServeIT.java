@@ -198,8 +198,10 @@ class ServeIT {
     @Test
     void aNodeListensOnItsBindAddressAndExitsWithZeroAfterSigterm() throws IOException {
         try (var node = Program.aitta(dir, serveWords("--host", "127.0.0.2", "--bind", "127.0.0.1"))) {
-            Await.until(() -> "the node is open: " + node.errors(), Duration.ofMinutes(2), () -> node.output()
-                    .contains("it listens on 127.0.0.1"));
+            Await.until(
+                    () -> "the node is open: " + node.errors(),
+                    Duration.ofMinutes(2),
+                    () -> node.output().contains("it listens on 127.0.0.1"));
             var ports = Pattern.compile("127\\.0\\.0\\.2:(\\d+)")
                     .matcher(node.output()
                             .lines()

@@ -137,8 +137,10 @@ class SlowClientsIT {
                 .table(table)
                 .set(Load.bytes("quiet-1"), Load.bytes("news"))
                 .await();
-        Await.until("all quiet watches hear of the change", Duration.ofSeconds(60), () -> watches.stream()
-                .allMatch(watch -> watch.items.get() == 1));
+        Await.until(
+                "all quiet watches hear of the change",
+                Duration.ofSeconds(60),
+                () -> watches.stream().allMatch(watch -> watch.items.get() == 1));
         watches.forEach(Stalled::cancel);
     }
 

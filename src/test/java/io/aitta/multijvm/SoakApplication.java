@@ -46,8 +46,7 @@ final class SoakApplication implements Load.Client {
     private static final String BULK_SCRIPT = "for i = 0, ARGV[1] - 1 do redis.call('set', 'bulk:' .. i, ARGV[2]) end";
 
     /** Moves an amount between two accounts, in a hash and in a sorted set. Returns the sum of the hash, and the differences. */
-    private static final String TRANSFER_SCRIPT =
-            """
+    private static final String TRANSFER_SCRIPT = """
             for i, sign in ipairs({-1, 1}) do
               redis.call('hincrby', KEYS[1], ARGV[i], sign * ARGV[3])
               redis.call('zincrby', KEYS[2], sign * ARGV[3], ARGV[i])

@@ -73,9 +73,12 @@ final class SoakSamples {
         add("threads", 8, () -> countProcessEntries("task"));
         add("descriptors", 8, () -> countProcessEntries("fd"));
         add("heap_kib_without_caches", 4 << 10, () -> (survivor.liveHeapBytes() - cachedBytes()) >> 10);
-        add("files", 8L * cluster.nodes().size(), () -> cluster.nodes().stream()
-                .mapToLong(node -> LiveFiles.countIn(node.dataDir()))
-                .sum());
+        add(
+                "files",
+                8L * cluster.nodes().size(),
+                () -> cluster.nodes().stream()
+                        .mapToLong(node -> LiveFiles.countIn(node.dataDir()))
+                        .sum());
         add(
                 "disk_mib",
                 48L * cluster.nodes().size(),

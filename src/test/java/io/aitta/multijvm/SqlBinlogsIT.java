@@ -148,8 +148,11 @@ class SqlBinlogsIT {
             stage.random().nextBytes(value);
             write("missed-" + i, ByteString.copyFrom(value));
         }
-        Await.until("the entries that the replica needs are removed", LIMIT, () -> cluster.allBut(lagging).stream()
-                .anyMatch(node -> node.metric("aitta_binlog_readers_lost_total") > 0));
+        Await.until(
+                "the entries that the replica needs are removed",
+                LIMIT,
+                () -> cluster.allBut(lagging).stream()
+                        .anyMatch(node -> node.metric("aitta_binlog_readers_lost_total") > 0));
         cluster.restart(lagging);
         Await.until(
                 lagging + " has installed a snapshot with the values that it has missed",

@@ -31,8 +31,7 @@ class TestKitArtifactIT {
     private static final String SHORT_RUN = "-DargLine=-XX:TieredStopAtLevel=1";
 
     /** The project has a Pekko configuration of its own that would break a node, and no Logback. */
-    private static final String ISOLATION_TEST =
-            """
+    private static final String ISOLATION_TEST = """
             import static org.junit.jupiter.api.Assertions.*;
 
             import io.aitta.testkit.AittaExtension;
@@ -60,8 +59,7 @@ class TestKitArtifactIT {
     private static final String STARTER = "<dependency><groupId>org.springframework.boot</groupId>"
             + "<artifactId>spring-boot-starter-%s</artifactId></dependency>";
 
-    private static final String ADVICE_TEST =
-            """
+    private static final String ADVICE_TEST = """
             import static org.junit.jupiter.api.Assertions.assertThrows;
 
             class AdviceTest {

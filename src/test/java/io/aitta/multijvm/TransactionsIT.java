@@ -165,8 +165,10 @@ class TransactionsIT {
     /** Waits until the present can be restored. No fault may have left a gap. */
     private RestorableRanges.Range awaitRestorable(BackupRepository repository) {
         long now = System.currentTimeMillis();
-        Await.until("the backup reaches the present", LIMIT, () -> rangesOf(repository).stream()
-                .anyMatch(range -> range.toMillis() >= now));
+        Await.until(
+                "the backup reaches the present",
+                LIMIT,
+                () -> rangesOf(repository).stream().anyMatch(range -> range.toMillis() >= now));
         var ranges = rangesOf(repository);
         assertThat(ranges).hasSize(1);
         return ranges.get(0);

@@ -78,8 +78,10 @@ class TutorialIT {
                 .map(step -> step.commands() + "echo " + END_OF_STEP + "\n")
                 .collect(joining("", prologue, "wait\n"));
         try (var second = shell(script)) {
-            Await.pollingSlowly(second::output, Duration.ofMinutes(10), () -> second.output()
-                    .contains(EXIT_STATUS));
+            Await.pollingSlowly(
+                    second::output,
+                    Duration.ofMinutes(10),
+                    () -> second.output().contains(EXIT_STATUS));
             assertThat(second.output()).contains(EXIT_STATUS + 0);
             String[] outputs = second.output().split(END_OF_STEP);
             for (int i = 0; i < steps.size(); i++) {

@@ -449,11 +449,14 @@ public final class UpgradeTrial {
     /** Waits until a node reports that it runs this build, at the expected cluster version. */
     private void awaitRelease(ClusterNode node, Build build) {
         String what = node + " runs " + build.name() + " at cluster version " + clusterVersion;
-        Await.until(what, TIMEOUT, () -> cluster.topologyOf(node).stream()
-                .filter(topology -> topology.getClusterVersion() == clusterVersion)
-                .flatMap(topology -> topology.getNodesList().stream())
-                .filter(entry -> entry.getId().equals(node.id))
-                .anyMatch(entry -> entry.getRelease().equals(build.name())));
+        Await.until(
+                what,
+                TIMEOUT,
+                () -> cluster.topologyOf(node).stream()
+                        .filter(topology -> topology.getClusterVersion() == clusterVersion)
+                        .flatMap(topology -> topology.getNodesList().stream())
+                        .filter(entry -> entry.getId().equals(node.id))
+                        .anyMatch(entry -> entry.getRelease().equals(build.name())));
     }
 
     /**

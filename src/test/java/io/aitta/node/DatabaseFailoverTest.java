@@ -81,10 +81,13 @@ class DatabaseFailoverTest {
     }
 
     private static void awaitLocalValue(AittaNode node, String value) {
-        await("the node's own replica has the value", node, () -> new Shell(node.endpoint())
-                .runLine("get key --consistency eventual")
-                .out()
-                .contains(value));
+        await(
+                "the node's own replica has the value",
+                node,
+                () -> new Shell(node.endpoint())
+                        .runLine("get key --consistency eventual")
+                        .out()
+                        .contains(value));
     }
 
     private static void await(String what, AittaNode node, BooleanSupplier condition) {

@@ -94,8 +94,10 @@ class ListenersTest {
         var ports = first.current().ports();
         var floods = List.of(new Flood(ports.cluster()), new Flood(ports.replication()));
         floods.forEach(opened::add);
-        Await.until("both ports evict connections", LIMIT, () -> floods.stream()
-                .allMatch(flood -> flood.evicted.get() > 0));
+        Await.until(
+                "both ports evict connections",
+                LIMIT,
+                () -> floods.stream().allMatch(flood -> flood.evicted.get() > 0));
 
         var second = start(withNodeTls().seeds(first.clusterAddress())).awaitReady(LIMIT);
 

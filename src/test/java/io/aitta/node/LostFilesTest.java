@@ -37,9 +37,10 @@ class LostFilesTest {
         try {
             write(node);
             delete(node.dataDir());
-            await("the node reports the loss", node, () -> node.readinessProblem()
-                    .orElse("")
-                    .contains(LOSS));
+            await(
+                    "the node reports the loss",
+                    node,
+                    () -> node.readinessProblem().orElse("").contains(LOSS));
             assertThat(node.readinessProblem().orElseThrow()).contains("aitta backup create", "aitta restore");
 
             var rejected = new Shell(node.endpoint()).runLine("redis incr writes");
@@ -122,9 +123,10 @@ class LostFilesTest {
                 awaitRebuilt(second);
 
                 delete(third.dataDir());
-                await("the node exits", third, () -> third.readinessProblem()
-                        .orElse("")
-                        .startsWith("the node has stopped"));
+                await(
+                        "the node exits",
+                        third,
+                        () -> third.readinessProblem().orElse("").startsWith("the node has stopped"));
             } finally {
                 assertThatThrownBy(third::close).hasMessageContainingAll(LOSS, "start the node with an empty one");
             }

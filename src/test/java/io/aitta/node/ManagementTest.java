@@ -145,8 +145,9 @@ class ManagementTest {
     }
 
     private static void awaitProbe(String path, String pattern) {
-        Await.until(path + " responds with " + pattern, () -> send("GET", path, "none")
-                .matches(pattern));
+        Await.until(
+                path + " responds with " + pattern,
+                () -> send("GET", path, "none").matches(pattern));
     }
 
     /** Returns the status and the body of the response. */

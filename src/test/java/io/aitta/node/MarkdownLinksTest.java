@@ -36,9 +36,7 @@ class MarkdownLinksTest {
 
     @Test
     void aMissingFileAndAMissingHeadingAreFound(@TempDir Path dir) throws IOException {
-        Path page = Files.writeString(
-                dir.resolve("page.md"),
-                """
+        Path page = Files.writeString(dir.resolve("page.md"), """
                 # A `check`, in depth
                 [here](#a-check-in-depth) [by name](page.md#a-check-in-depth) [elsewhere](https://example.com/gone.md)
                 [no file](gone.md) [no heading](page.md#gone)

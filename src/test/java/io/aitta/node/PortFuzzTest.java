@@ -273,15 +273,14 @@ class PortFuzzTest {
         int from = random.nextInt(bytes.length);
         int to = Math.min(bytes.length, from + (random.nextBoolean() ? 1 : 4));
         int length = EXTREME_LENGTHS[random.nextInt(EXTREME_LENGTHS.length)];
-        byte[] replacement =
-                switch (random.nextInt(8)) {
-                    case 0 -> new byte[0];
-                    case 1 -> ascii(new String(bytes, from, to - from, StandardCharsets.ISO_8859_1).repeat(2_000));
-                    case 2 -> random.nextBoolean() ? bigEndian(length) : littleEndian(length);
-                    case 3 -> ascii(Integer.toString(length));
-                    case 4, 5 -> new byte[] {(byte) (bytes[from] ^ 1 << random.nextInt(8))};
-                    default -> randomBytes(to - from);
-                };
+        byte[] replacement = switch (random.nextInt(8)) {
+            case 0 -> new byte[0];
+            case 1 -> ascii(new String(bytes, from, to - from, StandardCharsets.ISO_8859_1).repeat(2_000));
+            case 2 -> random.nextBoolean() ? bigEndian(length) : littleEndian(length);
+            case 3 -> ascii(Integer.toString(length));
+            case 4, 5 -> new byte[] {(byte) (bytes[from] ^ 1 << random.nextInt(8))};
+            default -> randomBytes(to - from);
+        };
         return Bytes.concat(Arrays.copyOf(bytes, from), replacement, Arrays.copyOfRange(bytes, to, bytes.length));
     }
 
@@ -307,14 +306,13 @@ class PortFuzzTest {
 
     private static Socket send(Port port, byte[] bytes) throws IOException {
         var ports = firstRun.ports();
-        int number =
-                switch (port) {
-                    case GRPC -> ports.grpc();
-                    case HTTP -> ports.http();
-                    case REDIS -> ports.redis();
-                    case CLUSTER -> ports.cluster();
-                    case REPLICATION -> ports.replication();
-                };
+        int number = switch (port) {
+            case GRPC -> ports.grpc();
+            case HTTP -> ports.http();
+            case REDIS -> ports.redis();
+            case CLUSTER -> ports.cluster();
+            case REPLICATION -> ports.replication();
+        };
         var socket = new Socket("127.0.0.1", number);
         socket.setSoTimeout(20_000);
         try {

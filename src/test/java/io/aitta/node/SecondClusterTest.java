@@ -57,20 +57,25 @@ class SecondClusterTest {
         var alone = start(1).awaitReady(TIMEOUT);
         start(2);
         start(3);
-        Await.until("the second cluster has stopped", TIMEOUT, () -> alone.readinessProblem()
-                .filter(problem -> problem.startsWith("the node has stopped"))
-                .isPresent());
+        Await.until(
+                "the second cluster has stopped",
+                TIMEOUT,
+                () -> alone.readinessProblem()
+                        .filter(problem -> problem.startsWith("the node has stopped"))
+                        .isPresent());
         running.remove(alone);
         assertThatThrownBy(alone::close).hasMessageContaining("clients may be using two clusters");
 
         // The peers have restarted, so they know only the node's cluster port, from the topology.
         Directories.delete(dir.resolve("n1"));
         var rejoined = start(1).awaitReady(TIMEOUT);
-        String lock = with(rejoined, client -> client.table("default")
-                .get("lock")
-                .await()
-                .map(value -> value.utf8())
-                .orElse("free"));
+        String lock = with(
+                rejoined,
+                client -> client.table("default")
+                        .get("lock")
+                        .await()
+                        .map(value -> value.utf8())
+                        .orElse("free"));
         assertThat(lock).isEqualTo("held");
     }
 

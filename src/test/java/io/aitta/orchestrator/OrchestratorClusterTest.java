@@ -94,11 +94,13 @@ class OrchestratorClusterTest {
                         AdminRequests.createTable(
                                 "users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
                         deadline())))
-                .isInstanceOfSatisfying(OrchestratorReply.Rejected.class, rejected -> assertThat(rejected.reason())
-                        .isEqualTo(ErrorReason.TABLE_EXISTS));
+                .isInstanceOfSatisfying(
+                        OrchestratorReply.Rejected.class,
+                        rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.TABLE_EXISTS));
         assertThat(get(n2.client.topologyAt(new Epoch(1))))
                 .isInstanceOfSatisfying(
-                        HistoryReply.Found.class, past -> assertThat(((Topology) past.past()).table("users"))
+                        HistoryReply.Found.class,
+                        past -> assertThat(((Topology) past.past()).table("users"))
                                 .isEmpty());
         await(() -> assertThat(n2.clusterFile.cachedTopology()).contains(n2.view.current()));
     }
@@ -143,8 +145,9 @@ class OrchestratorClusterTest {
         // Epochs cannot be counted, because either orchestrator may also begin to move replicas to the new nodes.
         long before = n3.view.current().epoch().value();
         assertThat(get(n2.client.submit(AdminRequests.dropTable("default"), deadline())))
-                .isInstanceOfSatisfying(OrchestratorReply.Done.class, done -> assertThat(done.epoch())
-                        .isGreaterThan(before));
+                .isInstanceOfSatisfying(
+                        OrchestratorReply.Done.class,
+                        done -> assertThat(done.epoch()).isGreaterThan(before));
         await(() -> assertThat(n3.view.current().table("default")).isEmpty());
     }
 
@@ -220,8 +223,10 @@ class OrchestratorClusterTest {
         join(n1, n2);
         await(() -> assertThat(n2.view.current().node(new NodeId("n2"))).isPresent());
         await(() -> assertThat(n2.view.current()).isEqualTo(n1.view.current()));
-        await(() -> assertThat(n2.welcomes).last().satisfies(welcome -> assertThat(welcome.meta())
-                .isEqualTo(n1.welcomes.get(0).meta())));
+        await(() -> assertThat(n2.welcomes)
+                .last()
+                .satisfies(welcome ->
+                        assertThat(welcome.meta()).isEqualTo(n1.welcomes.get(0).meta())));
 
         var own = new KnownCluster("another", List.of(new KnownCluster.MetaMember(new NodeId("n3"), "i")));
         new ClusterFile(Files.createDirectories(directory.resolve("n3"))).remember(own);
@@ -317,8 +322,10 @@ class OrchestratorClusterTest {
             kit = ActorTestKit.create("OrchestratorClusterTest", config);
             clusterFile = new ClusterFile(dataDir);
             view = TopologyView.start(kit.system(), clusterFile);
-            health = port.start(kit, () -> Optional.of(new Fault(Fault.Kind.DISK_HUNG, "it hangs"))
-                    .filter(fault -> stalled.contains(id)));
+            health = port.start(
+                    kit,
+                    () -> Optional.of(new Fault(Fault.Kind.DISK_HUNG, "it hangs"))
+                            .filter(fault -> stalled.contains(id)));
             var info = NodeInfo.unregistered(new NodeId(name), "i-" + name, "127.0.0.1", 1, 2, 3, "z", 1);
             client = Orchestrator.start(
                     kit.system(),
@@ -347,8 +354,7 @@ class OrchestratorClusterTest {
         }
 
         private static Config config(int expectNodes) {
-            return ConfigFactory.parseString(
-                            """
+            return ConfigFactory.parseString("""
                             pekko {
                               actor {
                                 provider = cluster
@@ -360,8 +366,7 @@ class OrchestratorClusterTest {
                               }
                             }
                             aitta.bootstrap.expect-nodes = %d
-                            """
-                                    .formatted(expectNodes))
+                            """.formatted(expectNodes))
                     .withFallback(ConfigFactory.parseResources("cluster-in-a-test.conf"))
                     .withFallback(ConfigFactory.load());
         }

@@ -433,8 +433,10 @@ class OrchestratorTest {
             orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
             reply = requester.receiveMessage();
         } while (reply instanceof Unknown && ++attempts < 10);
-        assertThat(reply).isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.reason())
-                .isEqualTo(ErrorReason.NO_QUORUM));
+        assertThat(reply)
+                .isInstanceOfSatisfying(
+                        Rejected.class,
+                        rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.NO_QUORUM));
         meta.setDown(false);
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
     }
@@ -459,8 +461,10 @@ class OrchestratorTest {
             orchestrator.tell(drop("default", 300));
             reply = requester.receiveMessage(Duration.ofMillis(LONG));
         } while (!reply.toString().contains("check the firewall") && ++attempts < 10);
-        assertThat(reply).isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.message())
-                .contains("check the firewall"));
+        assertThat(reply)
+                .isInstanceOfSatisfying(
+                        Rejected.class,
+                        rejected -> assertThat(rejected.message()).contains("check the firewall"));
         assertThat(stored().epoch()).isEqualTo(new Epoch(3));
 
         health.with("n2", NodeState.UP);

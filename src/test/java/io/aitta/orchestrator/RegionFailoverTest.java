@@ -61,12 +61,15 @@ class RegionFailoverTest {
     void aRunningNodeThatDoesNotRespondIsNotLeftOut() {
         startAgent("i", known -> Map.of());
 
-        assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Done.class, done -> assertThat(
-                        done.response().getLostNodesList())
-                .containsExactly("e1", "w2"));
-        assertThat(dryRun(Set.of(W2))).isInstanceOfSatisfying(Outcome.Rejected.class, rejected -> assertThat(
-                        rejected.rejection().message())
-                .startsWith("node w2 is running, but has not reported its replicas"));
+        assertThat(dryRun(Set.of()))
+                .isInstanceOfSatisfying(
+                        Outcome.Done.class,
+                        done -> assertThat(done.response().getLostNodesList()).containsExactly("e1", "w2"));
+        assertThat(dryRun(Set.of(W2)))
+                .isInstanceOfSatisfying(
+                        Outcome.Rejected.class,
+                        rejected -> assertThat(rejected.rejection().message())
+                                .startsWith("node w2 is running, but has not reported its replicas"));
     }
 
     @Test
@@ -74,18 +77,22 @@ class RegionFailoverTest {
         var end = new ReplicaEnd(SlotRange.ALL, new Term(1), 7, 0, Membership.NONE, null);
         startAgent("i", known -> Map.of(known.partitionsOf("default").get(0).id(), end));
 
-        assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Done.class, done -> assertThat(
-                        done.response().getPartitions(0))
-                .matches(kept -> kept.getNode().equals("w1") && kept.getLogIndex() == 7));
+        assertThat(dryRun(Set.of()))
+                .isInstanceOfSatisfying(
+                        Outcome.Done.class,
+                        done -> assertThat(done.response().getPartitions(0))
+                                .matches(kept -> kept.getNode().equals("w1") && kept.getLogIndex() == 7));
     }
 
     @Test
     void aNodeWithAnotherDataDirectoryIsNoSurvivor() {
         startAgent("wiped", known -> Map.of());
 
-        assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Rejected.class, rejected -> assertThat(
-                        rejected.rejection().message())
-                .startsWith("no node of region 'west' can be reached"));
+        assertThat(dryRun(Set.of()))
+                .isInstanceOfSatisfying(
+                        Outcome.Rejected.class,
+                        rejected -> assertThat(rejected.rejection().message())
+                                .startsWith("no node of region 'west' can be reached"));
     }
 
     /** Starts the agent of w1, on which no replica runs. */

@@ -87,14 +87,17 @@ class TopologyHistoryPropertyTest {
     private static void check(Topology topology) {
         for (PartitionInfo partition : topology.partitions()) {
             assertThat(partition.voters()).as("voters of %s", partition).isNotEmpty();
-            partition.primary().ifPresent(primary -> assertThat(partition.isHeldBy(primary.node()))
-                    .as("a replica is primary of %s", partition)
-                    .isTrue());
+            partition
+                    .primary()
+                    .ifPresent(primary -> assertThat(partition.isHeldBy(primary.node()))
+                            .as("a replica is primary of %s", partition)
+                            .isTrue());
             assertThat(partition.initialVoters()).allMatch(partition::isHeldBy);
         }
         for (NodeInfo node : topology.nodes()) {
-            node.replacedBy().ifPresent(replacement -> assertThat(topology.node(replacement))
-                    .isPresent());
+            node.replacedBy()
+                    .ifPresent(replacement ->
+                            assertThat(topology.node(replacement)).isPresent());
             if (topology.isRemoved(node.incarnation())) {
                 assertThat(node.hasLostDisk())
                         .as("it waits for its new data directory")

@@ -197,9 +197,11 @@ class RaftNodeTest {
         var bench = Bench.primary();
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(new NodeId("d"))));
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(new NodeId("e"))));
-        assertThat(bench.effects).last().isInstanceOfSatisfying(Effect.Declined.class, declined -> assertThat(
-                        declined.reason())
-                .isEqualTo(Effect.Reason.CHANGE_IN_PROGRESS));
+        assertThat(bench.effects)
+                .last()
+                .isInstanceOfSatisfying(
+                        Effect.Declined.class,
+                        declined -> assertThat(declined.reason()).isEqualTo(Effect.Reason.CHANGE_IN_PROGRESS));
     }
 
     @Test
@@ -654,9 +656,11 @@ class RaftNodeTest {
         assertThat(bench.last(PeerMessage.TransferNow.class, B)).isPresent();
         assertThat(bench.status().mayRead(bench.now())).isFalse();
         bench.tell(new Input.Propose(new byte[1]));
-        assertThat(bench.effects).last().isInstanceOfSatisfying(Effect.Declined.class, declined -> assertThat(
-                        declined.reason())
-                .isEqualTo(Effect.Reason.TRANSFERRING));
+        assertThat(bench.effects)
+                .last()
+                .isInstanceOfSatisfying(
+                        Effect.Declined.class,
+                        declined -> assertThat(declined.reason()).isEqualTo(Effect.Reason.TRANSFERRING));
     }
 
     @Test
@@ -665,9 +669,11 @@ class RaftNodeTest {
         bench.tell(new Input.PeerUnreachable(B));
         bench.tell(new Input.PeerUnreachable(C));
         bench.tell(new Input.Propose(new byte[1]));
-        assertThat(bench.effects).last().isInstanceOfSatisfying(Effect.Declined.class, declined -> assertThat(
-                        declined.reason())
-                .isEqualTo(Effect.Reason.NO_QUORUM));
+        assertThat(bench.effects)
+                .last()
+                .isInstanceOfSatisfying(
+                        Effect.Declined.class,
+                        declined -> assertThat(declined.reason()).isEqualTo(Effect.Reason.NO_QUORUM));
     }
 
     @Test

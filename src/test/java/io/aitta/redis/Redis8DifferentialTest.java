@@ -43,8 +43,7 @@ class Redis8DifferentialTest {
             <hlen|exists> h<1|2>
             msetex <1 k<1|2> #|2 k<1|2> # k<2|3> #> <||nx|xx> %s
             <mget k1 k2 k3|pexpiretime k<1|2|3>|del k<1|2|3>>
-            """
-                    .formatted(EXPIRY.formatted("keepttl"), EXPIRY.formatted("persist"), EXPIRY.formatted("keepttl"));
+            """.formatted(EXPIRY.formatted("keepttl"), EXPIRY.formatted("persist"), EXPIRY.formatted("keepttl"));
 
     private static final int COMMANDS_OF_NODE = Integer.getInteger("aitta.redis.node-commands", 100);
 
@@ -61,18 +60,11 @@ class Redis8DifferentialTest {
 
     @Test
     void valkeyExtensionsMatchValkey() throws IOException {
-        compare(
-                Current.VALKEY,
-                "",
-                HASHES
-                        + """
+        compare(Current.VALKEY, "", HASHES + """
                 hsetex h<1|2> <nx|xx> <|fnx|fxx> fields 1 f<1|2> #
                 hpexpireat h1 900000000000# xx <gt|lt> fields 2 f1 f2
                 """);
-        compare(
-                Current.VALKEY,
-                "",
-                """
+        compare(Current.VALKEY, "", """
                 geoadd g <-|>#.## 4#.## m##
                 geosearch g bypolygon <3|4 -#.1 4#.5> #.5 4#.1 -#.3 3#.7 #.2 5#.9 <|asc|desc|count 2|count 2 any> <|withdist>
                 <geosearchstore out g bypolygon 3 #.5 4#.1 -#.3 3#.7 #.2 5#.9|zrange out 0 -1 withscores>
@@ -81,10 +73,7 @@ class Redis8DifferentialTest {
 
     @Test
     void stringAndSortedSetCommandsMatchRedis8() throws IOException {
-        compare(
-                Current.REDIS_8,
-                "",
-                """
+        compare(Current.REDIS_8, "", """
                 set k<1|2> <1|2|5> <|ifeq 1|ifne 1|ifne 2|ifdeq dedb980100c87e72|ifdne DEDB980100C87E72> <|get>
                 delex <k1|k2|z1> <|ifeq 1|ifne 1|ifdeq dedb980100c87e72|ifdne dedb980100c87e72|ifdne 0|if 1>
                 set k<1|2> 5 <ifdeq|ifdne> 00
@@ -100,10 +89,7 @@ class Redis8DifferentialTest {
 
     @Test
     void arrayCommandsMatchRedis8() throws IOException {
-        compare(
-                Current.REDIS_8,
-                "",
-                """
+        compare(Current.REDIS_8, "", """
                 <arset a <|1|2># <v#|#|#.5 -#|Ab# #e2 ##>|armset a # v# 1# -#.25>
                 <arinsert a <v#|# #>|arseek a <0|#|2#>|arring a <#|1#> <#|v# # v#>>
                 <ardel a # 1#|ardelrange a <|1># <|1|2>#|ardelrange a # # 2# 3#>
@@ -118,10 +104,7 @@ class Redis8DifferentialTest {
 
     @Test
     void deletingAndReleasingStreamEntriesMatchesRedis8() throws IOException {
-        compare(
-                Current.REDIS_8,
-                "xgroup create s g1 0 mkstream;xgroup create s g2 0",
-                """
+        compare(Current.REDIS_8, "xgroup create s g1 0 mkstream;xgroup create s g2 0", """
                 xadd s <|||<keepref|delref|acked> maxlen #> <1|2|3|4>-* f v
                 xadd s <1|2|3|4>-* f v
                 xreadgroup group g<1|2> c<1|2> count <1|3> <|claim 9000000> streams s )
@@ -137,10 +120,7 @@ class Redis8DifferentialTest {
     /** The first id is in the future, so the later ones do not depend on the clock. */
     @Test
     void idempotentStreamEntriesMatchRedis8() throws IOException {
-        compare(
-                Current.REDIS_8,
-                "xadd s 99999999999999-0 f v;xcfgset s idmp-maxsize 3",
-                """
+        compare(Current.REDIS_8, "xadd s 99999999999999-0 f v;xcfgset s idmp-maxsize 3", """
                 xadd s idmp p<1|2> i# <|maxlen 5> * f v
                 xadd s idmpauto p<1|2> * <a 1 b <1|2>|b 1 a 1|a1 1|a 11>
                 <xinfo stream s|xlen s|xlen s|xlen s|xcfgset s idmp-maxsize <3|3|4>>
@@ -149,10 +129,7 @@ class Redis8DifferentialTest {
 
     @Test
     void errorsForInvalidArgumentsMatchRedis8() throws IOException {
-        compare(
-                Current.REDIS_8,
-                "xgroup create s g 0 mkstream",
-                """
+        compare(Current.REDIS_8, "xgroup create s g 0 mkstream", """
                 hsetex h <ex -1 fields 1 a 1|fields 0 a 1|fields 2 a 1|fields 1 a 1 b|fnx fxx fields 1 a 1|ex 1 keepttl fields 1 a 1>
                 <hgetex h ex 1 persist fields 1 a|hgetex h keepttl fields 1 a|hgetdel h fields <0|2> a|hgetdel s fields 1 a>
                 msetex <0 a 1|2 a 1|x a 1|1 a 1 nx xx|1 a 1 ex 0|1 a 1 get>

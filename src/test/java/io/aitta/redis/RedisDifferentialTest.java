@@ -71,8 +71,7 @@ class RedisDifferentialTest {
 
     @Test
     void listCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 <lpush|rpush|lpushx|rpushx> $k <$m|$M>
                 <lpop|rpop> $k <||$c|$i>
                 <llen $k|lindex $k $i|lset $k $i $m>
@@ -90,8 +89,7 @@ class RedisDifferentialTest {
 
     @Test
     void setCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 <sadd|sadd|srem> $k <$m|$M>
                 <scard $k|smembers $k|sismember $k $m|smismember $k $m $m>
                 smove $k $k $m
@@ -103,8 +101,7 @@ class RedisDifferentialTest {
 
     @Test
     void sortedSetCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 zadd $k $Z
                 zadd $k <|nx|xx> <|gt|lt> <|ch> <|incr> $s $m <|$s $m>
                 <zincrby $k $s $m|zrem $k $m $m>
@@ -124,34 +121,29 @@ class RedisDifferentialTest {
     /** The sets are large enough for a {@code RankTree} of two levels. */
     @Test
     void ranksInLargeSortedSetsMatchRedis() {
-        compare(
-                """
+        compare("""
                 <zadd $k $Z|zadd $k $s $m $s $m|zincrby $k $s $m|zrem $k $m $m|zpopmin $k $c$c|zpopmax $k $c$c>
                 <zrank|zrevrank> $k $m
                 <zcount $k $s $s|zcount $k ($s +inf|zcard $k>
                 <zrange|zrevrange> $k $n withscores
                 <zrangebyscore|zrevrangebyscore> $k <|(>$s <|(>$s limit <$i|$c$c$c> $c
                 <zremrangebyrank $k $n|zrangestore $k $k $i -1|zunionstore $k 2 $k $k|copy $k $k replace|zadd $k $Z>
-                """,
-                List.of(300, 5_000));
+                """, List.of(300, 5_000));
     }
 
     @Test
     void lexicographicalRanksInLargeSortedSetsMatchRedis() {
-        compare(
-                """
+        compare("""
                 <zadd $k $E|zadd $k 0 $m|zrem $k $m $m|zremrangebyrank $k $n>
                 <zrank|zrevrank> $k $m
                 zlexcount $k <-|[$m|($m> <+|[$m|($m>
                 <zrangebylex|zrevrangebylex> $k <-|+|[$m|($m> <-|+|[$m|($m> limit <$i|$c$c$c> $c
-                """,
-                List.of(300, 5_000));
+                """, List.of(300, 5_000));
     }
 
     @Test
     void lexicographicalRangesMatchRedis() {
-        compare(
-                """
+        compare("""
                 zadd $k 0 $m 0 $m 0 $m 0 $m 0 $m 0 $m
                 <zrangebylex|zrevrangebylex> $k <-|+|[$m|($m> <-|+|[$m|($m> <|limit $c $i>
                 <zlexcount|zlexcount|zremrangebylex> $k <-|+|[$m|($m|$m> <-|+|[$m|($m>
@@ -161,8 +153,7 @@ class RedisDifferentialTest {
 
     @Test
     void streamCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 xadd $k <|||maxlen 9|minid 1-$c> <1-*|1-*|1-$c> f $m
                 xadd $k 1-* f $m
                 <xlen $k|xdel $k 1-$c 1-1$c|xtrim $k maxlen $c|xtrim $k minid 1-$c$c>
@@ -176,8 +167,7 @@ class RedisDifferentialTest {
 
     @Test
     void bitCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 <setbit $k $i 1|setbit $k $i 0|getbit $k $i|get $k|set $k $m$m$m>
                 bitcount $k <|$i $i|$i $i bit|$c -1>
                 bitpos $k <0|1> <|$i|$i $i|$i $i bit>
@@ -199,8 +189,7 @@ class RedisDifferentialTest {
     /** Strings grow and shrink across the size above which they are chunked, and have gaps. */
     @Test
     void commandsOnLargeStringsMatchRedis() {
-        compare(
-                """
+        compare("""
                 <set $k $V|set $k $V keepttl|set $k $m|getset $k $V|append $k $V|del $k>
                 <append $k $m|append $k $v|setrange $k $o $m|setrange $k $o $v|setrange $k $o $V>
                 <get $k|strlen $k|getrange $k $o $o|getrange $k -1$o -1|getrange $k -9000 -1|mget $k $k|getex $k persist>
@@ -214,8 +203,7 @@ class RedisDifferentialTest {
 
     @Test
     void hyperLogLogCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 pfadd $k <|$v|$M|$M>
                 pfadd $k $v $v $v $v $v $v $v $v
                 pfcount $k <||$k|$k $k>
@@ -244,8 +232,7 @@ class RedisDifferentialTest {
 
     @Test
     void geoCommandsMatchRedis() {
-        compare(
-                """
+        compare("""
                 geoadd $k <|||nx|xx> <|ch> $g $m $g $m $g $m $g $m $g $m $g $m
                 <geopos $k $m $m|geohash $k $m $m|geodist $k $m $m|geodist $k $m $m mi|zrange $k 0 -1 withscores>
                 geosearch $k <frommember $m|fromlonlat $g> <byradius $r|bybox $r $r> <km|mi|ft> <|asc|desc> <|count 1|count 3|count 2 any> <|withdist> <|withhash withcoord>
@@ -256,8 +243,7 @@ class RedisDifferentialTest {
 
     @Test
     void commandsOnKeysOfMixedTypesMatchRedis() {
-        compare(
-                """
+        compare("""
                 <rpush $k $M|sadd $k $M|zadd $k $Z|hset $k $m $m|set $k $m>
                 <lrange $k 0 -1|smembers $k|zrange $k 0 -1|hlen $k|get $k|type $k>
                 <rename $k $k|renamenx $k $k|copy $k $k|copy $k $k replace|del $k>

@@ -181,14 +181,15 @@ final class ClusterChecks {
     private String describe(PartitionInfo partition) {
         var text = new StringBuilder("\n  " + partition);
         for (SimNode node : world.nodes()) {
-            world.member(node.id, partition.id()).ifPresent(member -> text.append("\n  ")
-                    .append(node.id)
-                    .append(' ')
-                    .append(node.life())
-                    .append(" suspects ")
-                    .append(node.suspected())
-                    .append(' ')
-                    .append(node.isRunning() ? member.status() : ""));
+            world.member(node.id, partition.id())
+                    .ifPresent(member -> text.append("\n  ")
+                            .append(node.id)
+                            .append(' ')
+                            .append(node.life())
+                            .append(" suspects ")
+                            .append(node.suspected())
+                            .append(' ')
+                            .append(node.isRunning() ? member.status() : ""));
         }
         return text.toString();
     }

@@ -213,11 +213,13 @@ final class ClusterSimulation extends World<SplittableRandom> {
     }
 
     private void begin() {
-        every(50 * Plan.MS, () -> nodes.values().forEach(node -> {
-            if (random.nextInt(3) > 0 && reachesMeta(node)) {
-                node.hear(topology);
-            }
-        }));
+        every(
+                50 * Plan.MS,
+                () -> nodes.values().forEach(node -> {
+                    if (random.nextInt(3) > 0 && reachesMeta(node)) {
+                        node.hear(topology);
+                    }
+                }));
         every(100 * Plan.MS, this::detectFailures);
         every(500 * Plan.MS, () -> nodes.values().forEach(SimNode::reportPrimaries));
         every(100 * Plan.MS, this::keepAnOrchestrator);

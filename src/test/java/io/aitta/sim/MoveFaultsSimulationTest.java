@@ -141,16 +141,19 @@ class MoveFaultsSimulationTest {
         }
 
         Move.Outcome play() {
-            world.runUntil("the partition has data", () -> primary()
-                    .filter(member -> member.store().applied().value() > FILLING)
-                    .isPresent());
+            world.runUntil(
+                    "the partition has data",
+                    () -> primary()
+                            .filter(member -> member.store().applied().value() > FILLING)
+                            .isPresent());
             var before = holders();
             begin();
             if (fault.step == MigrationPhase.MIGRATION_PHASE_CATCHING_UP
                     || fault.step == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK) {
                 // Until the primary knows that the target needs a snapshot, the target seems to be catching up.
-                world.runUntil("the snapshot transfer begins", () -> step().equals(
-                                Optional.of(MigrationPhase.MIGRATION_PHASE_SNAPSHOT)));
+                world.runUntil(
+                        "the snapshot transfer begins",
+                        () -> step().equals(Optional.of(MigrationPhase.MIGRATION_PHASE_SNAPSHOT)));
             }
             if (fault.step == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK) {
                 world.submit(new TopologyCommand.AbortMove(id));
@@ -159,12 +162,11 @@ class MoveFaultsSimulationTest {
                     "the move comes to " + fault.step,
                     () -> step().isEmpty() || step().equals(Optional.of(fault.step)));
             assertThat(step()).as("the step at which it is met").contains(fault.step);
-            SimNode victim =
-                    switch (fault.victim) {
-                        case ORCHESTRATOR -> world.orchestrator().host();
-                        case SOURCE -> world.node(source);
-                        case TARGET -> world.node(target);
-                    };
+            SimNode victim = switch (fault.victim) {
+                case ORCHESTRATOR -> world.orchestrator().host();
+                case SOURCE -> world.node(source);
+                case TARGET -> world.node(target);
+            };
             victim.crash();
             world.time.after(fault.away.nanos, victim::restart);
             world.runUntil("the move ends", () -> step().isEmpty());

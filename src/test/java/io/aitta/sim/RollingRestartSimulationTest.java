@@ -128,8 +128,11 @@ class RollingRestartSimulationTest {
                 var granted = new TreeSet<NodeId>();
                 cluster.secondsUntil("maintenance is granted", () -> granted.addAll(askTwice(awayNanos)));
                 List<SimNode> nodes = granted.stream().map(world::node).toList();
-                double seconds = cluster.secondsUntil("the primaries have left", () -> nodes.stream()
-                        .allMatch(node -> MeasuredCluster.primariesOf(node).isEmpty()));
+                double seconds = cluster.secondsUntil(
+                        "the primaries have left",
+                        () -> nodes.stream()
+                                .allMatch(node ->
+                                        MeasuredCluster.primariesOf(node).isEmpty()));
                 unless(bug != Bug.NONE || seconds < 15, "the primaries have left %s only after %s s", granted, seconds);
                 nodes.forEach(this::stop);
                 cluster.pass(awayNanos);
@@ -151,8 +154,9 @@ class RollingRestartSimulationTest {
         private List<NodeId> askTwice(long awayNanos) {
             Topology checked = cluster.topology();
             var reports = new HashMap<PartitionId, PartitionReport>();
-            cluster.running().forEach(node -> MeasuredCluster.primariesOf(node)
-                    .forEach(primary -> primary.report(report -> reports.put(report.partition(), report))));
+            cluster.running()
+                    .forEach(node -> MeasuredCluster.primariesOf(node)
+                            .forEach(primary -> primary.report(report -> reports.put(report.partition(), report))));
             cluster.pass(STEP_NANOS);
             var up = cluster.running().stream().map(node -> node.id).collect(Collectors.toSet());
             var rules = new StopRules(

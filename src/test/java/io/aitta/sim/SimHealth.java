@@ -111,8 +111,9 @@ final class SimHealth {
             var fault = monitor.faultOf(peer);
             unless(fault.isEmpty() || monitor.isStopping(peer), "%s reports %s", node.id, fault);
             if (running.get(node.id) == monitor) {
-                fault.ifPresentOrElse(any -> node.unhealthy().add(peer), () -> node.unhealthy()
-                        .remove(peer));
+                fault.ifPresentOrElse(
+                        any -> node.unhealthy().add(peer),
+                        () -> node.unhealthy().remove(peer));
                 if (!peer.equals(node.id)) {
                     node.observe(peer, monitor.isConnected(peer));
                 }

@@ -95,8 +95,9 @@ class InProcessClusterIT {
         table.set("large", largest).await();
 
         assertThatThrownBy(() -> table.set("large", largest + "x").await())
-                .isInstanceOfSatisfying(AittaException.class, rejected -> assertThat(rejected.reason())
-                        .isEqualTo(ErrorReason.VALUE_TOO_LARGE));
+                .isInstanceOfSatisfying(
+                        AittaException.class,
+                        rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE));
     }
 
     @Test

@@ -34,8 +34,7 @@ final class Chart {
     private static final int ROW_PADDING = 4;
 
     /** The chart has its own background, because the page's theme may differ from the browser's color scheme. */
-    private static final String DOCUMENT =
-            """
+    private static final String DOCUMENT = """
             <svg xmlns="http://www.w3.org/2000/svg" width="%1$d" height="%2$d" viewBox="0 0 %1$d %2$d" role="img"
                  font-family="system-ui, -apple-system, 'Segoe UI', Helvetica, Arial, sans-serif" font-size="13">
             <title>%6$s of Aitta, Redis, Kvrocks and etcd</title>

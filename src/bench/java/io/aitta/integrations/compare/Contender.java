@@ -40,12 +40,11 @@ enum Contender {
 
     /** With many partitions, the collections and the script are left out to save time. */
     List<Scenario> scenarios(int partitions) {
-        var all =
-                switch (product) {
-                    case AITTA -> Scenario.of(Api.values());
-                    case ETCD -> Scenario.ofEtcd();
-                    case REDIS, KVROCKS -> Scenario.of(Api.REDIS);
-                };
+        var all = switch (product) {
+            case AITTA -> Scenario.of(Api.values());
+            case ETCD -> Scenario.ofEtcd();
+            case REDIS, KVROCKS -> Scenario.of(Api.REDIS);
+        };
         return all.stream()
                 .filter(scenario -> partitions == 1 || scenario.command.isEmpty())
                 .toList();

@@ -68,9 +68,10 @@ final class EtcdStore implements PlainStore, Closeable {
     public CompletionStage<List<ReadOutcome>> multiGet(List<ByteString> keys) {
         var txn = TxnRequest.newBuilder();
         keys.forEach(key -> txn.addSuccess(RequestOp.newBuilder().setRequestRange(range(key))));
-        return stage(kv.txn(txn.build())).thenApply(response -> response.getResponsesList().stream()
-                .map(one -> PlainStore.outcome(value(one.getResponseRange())))
-                .toList());
+        return stage(kv.txn(txn.build()))
+                .thenApply(response -> response.getResponsesList().stream()
+                        .map(one -> PlainStore.outcome(value(one.getResponseRange())))
+                        .toList());
     }
 
     @Override

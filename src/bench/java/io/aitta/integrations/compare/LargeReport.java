@@ -56,9 +56,11 @@ record LargeReport(Map<Contender, LargeMeasurement> measurements) {
                 measured -> format("%s%.0f s", measured.settled() ? "" : "more than ", measured.compactionSeconds()),
                 "");
         for (Load load : Load.values()) {
-            row(text, load.label, measured -> measured.results().get(load).text(), ratio(measured -> measured.results()
-                    .get(load)
-                    .perSecond()));
+            row(
+                    text,
+                    load.label,
+                    measured -> measured.results().get(load).text(),
+                    ratio(measured -> measured.results().get(load).perSecond()));
         }
         for (Load load : Load.values()) {
             row(
@@ -85,8 +87,9 @@ record LargeReport(Map<Contender, LargeMeasurement> measurements) {
     }
 
     private String ratio(ToDoubleFunction<LargeMeasurement> rate) {
-        return Report.times(of(Contender.AITTA_1).flatMap(aitta -> of(Contender.KVROCKS_1)
-                .map(kvrocks -> rate.applyAsDouble(aitta) / rate.applyAsDouble(kvrocks))));
+        return Report.times(of(Contender.AITTA_1)
+                .flatMap(aitta -> of(Contender.KVROCKS_1)
+                        .map(kvrocks -> rate.applyAsDouble(aitta) / rate.applyAsDouble(kvrocks))));
     }
 
     Optional<LargeMeasurement> of(Contender system) {

@@ -68,10 +68,10 @@ final class Loader implements Closeable {
                 }
             }
         };
-        var done = CompletableFuture.allOf(
-                Stream.generate(() -> CompletableFuture.runAsync(connection, task -> new Thread(task).start()))
-                        .limit(CONNECTIONS)
-                        .toArray(CompletableFuture[]::new));
+        var done = CompletableFuture.allOf(Stream.generate(
+                        () -> CompletableFuture.runAsync(connection, task -> new Thread(task).start()))
+                .limit(CONNECTIONS)
+                .toArray(CompletableFuture[]::new));
         for (long before = 0; ; before = next.get()) {
             try {
                 done.get(PROGRESS_INTERVAL.toSeconds(), TimeUnit.SECONDS);

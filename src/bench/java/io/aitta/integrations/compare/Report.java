@@ -150,13 +150,11 @@ record Report(Map<Contender, Measurement> measurements) {
                             Measurement.rounded(rounds.get(0)),
                             Measurement.rounded(rounds.get(rounds.size() - 1))));
         });
-        text.append(format(
-                """
+        text.append(format("""
 
                 A warm-up writes all keys, and then runs all loads in rounds, until two rounds in a row gain at most %d %% on the best
                 one before them. A round's rate is the geometric mean of its loads, so do not compare it between products.
-                """,
-                WarmUp.TOLERANCE_PERCENT));
+                """, WarmUp.TOLERANCE_PERCENT));
     }
 
     private String cell(Column column, Scenario scenario) {

@@ -254,8 +254,10 @@ final class RoutineTrial implements Callable<Integer> {
                 .build();
         measure(name, () -> {
             cluster.client().admin().migrate(request);
-            poll("the replica has moved", () -> cluster.movesTo(NODES).stream()
-                    .anyMatch(move -> move.getPhase() == MigrationPhase.MIGRATION_PHASE_DONE));
+            poll(
+                    "the replica has moved",
+                    () -> cluster.movesTo(NODES).stream()
+                            .anyMatch(move -> move.getPhase() == MigrationPhase.MIGRATION_PHASE_DONE));
         });
     }
 

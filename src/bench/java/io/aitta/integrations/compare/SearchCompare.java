@@ -218,8 +218,10 @@ final class SearchCompare implements Callable<Integer> {
                 .distinct()
                 .forEach(row -> Report.row(
                         text,
-                        Stream.concat(Stream.of(row), saved.stream().map(system -> system.cells()
-                                        .getOrDefault(row, Report.NOTHING)))
+                        Stream.concat(
+                                        Stream.of(row),
+                                        saved.stream()
+                                                .map(system -> system.cells().getOrDefault(row, Report.NOTHING)))
                                 .toList()));
         text.append('\n');
         saved.forEach(system -> text.append(Report.format("- %s: %s.\n", system.name(), system.conditions())));

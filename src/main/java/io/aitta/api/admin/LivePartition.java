@@ -45,9 +45,11 @@ final class LivePartition {
             PartitionInfo info, Partition plain, LiveStateCollector.Reports reports, boolean isInMinority) {
         var primary = primary(info, reports);
         var message = plain.toBuilder().setState(state(info, primary, reports));
-        reports.usage().of(info).ifPresent(usage -> message.getLoadBuilder()
-                .setStoreBytes(usage.bytes())
-                .setBusyPercent((int) Math.round(100 * usage.busy())));
+        reports.usage()
+                .of(info)
+                .ifPresent(usage -> message.getLoadBuilder()
+                        .setStoreBytes(usage.bytes())
+                        .setBusyPercent((int) Math.round(100 * usage.busy())));
         if (isInMinority
                 && message.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY
                 && isMajorityUnreported(info, reports)) {

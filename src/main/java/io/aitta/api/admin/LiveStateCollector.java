@@ -185,8 +185,9 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
         var partitions = moves.stream()
                 .flatMap(move -> topology.partition(move.partition()).stream())
                 .toList();
-        return ofGroups(partitions, deadlineNanos).thenApply(reports -> moves.stream()
-                .map(move -> MigrationEncoder.of(move, reports))
-                .toList());
+        return ofGroups(partitions, deadlineNanos)
+                .thenApply(reports -> moves.stream()
+                        .map(move -> MigrationEncoder.of(move, reports))
+                        .toList());
     }
 }

@@ -107,9 +107,12 @@ record MaintenanceService(AdminCommandSender commands, TopologyView view, LiveSt
         var affected = topology.partitions().stream()
                 .filter(partition -> partition.replicas().stream().anyMatch(replica -> nodes.contains(replica.node())))
                 .toList();
-        return live.ofGroups(affected, call.deadlineNanos()).thenApply(reports -> rules(
-                        topology, reports, node -> live.health().faultOf(node).isPresent())
-                .obstacles(nodes, allowDowntime));
+        return live.ofGroups(affected, call.deadlineNanos())
+                .thenApply(reports -> rules(
+                                topology,
+                                reports,
+                                node -> live.health().faultOf(node).isPresent())
+                        .obstacles(nodes, allowDowntime));
     }
 
     private static Set<NodeId> select(Topology topology, List<String> ids, String zone) {

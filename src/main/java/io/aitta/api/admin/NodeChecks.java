@@ -98,15 +98,14 @@ record NodeChecks(ClusterState cluster, Findings findings) {
 
     void fault(NodeId node) {
         Fault fault = requireNonNull(cluster.faults().get(node));
-        String advice =
-                switch (fault.kind()) {
-                    case DISK_HUNG -> ". Repair the disk, or stop the node";
-                    case REPLICA_STUCK -> ". Restart the node, and report the stack in its log as a bug";
-                    case DISK_SLOW -> ". Repair the disk, or move the node's replicas away: aitta node drain " + node;
-                    case CORRUPT -> ". Check its disk and its log, and stop no other node until it is repaired";
-                    // The messages of these faults already say what to do, or that the node recovers on its own.
-                    case ISOLATED, REMOVED, REJOINING, STOPPING -> "";
-                };
+        String advice = switch (fault.kind()) {
+            case DISK_HUNG -> ". Repair the disk, or stop the node";
+            case REPLICA_STUCK -> ". Restart the node, and report the stack in its log as a bug";
+            case DISK_SLOW -> ". Repair the disk, or move the node's replicas away: aitta node drain " + node;
+            case CORRUPT -> ". Check its disk and its log, and stop no other node until it is repaired";
+            // The messages of these faults already say what to do, or that the node recovers on its own.
+            case ISOLATED, REMOVED, REJOINING, STOPPING -> "";
+        };
         findings.add(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, fault.message() + advice)
                 .setNode(node.value());
     }

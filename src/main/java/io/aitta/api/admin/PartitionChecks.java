@@ -195,11 +195,15 @@ record PartitionChecks(ClusterState cluster, Findings findings) {
                     .flatMap(PartitionInfo::primary)
                     .filter(primary -> primary.node().equals(node))
                     .isPresent();
-            IndexChecks.check(id.table(), node, isPrimary, indexes, (verdict, message) -> findings.add(
-                            verdict, CHECK_KIND_SEARCH, message)
-                    .setNode(node.value())
-                    .setTable(id.table())
-                    .setPartition(id.partition()));
+            IndexChecks.check(
+                    id.table(),
+                    node,
+                    isPrimary,
+                    indexes,
+                    (verdict, message) -> findings.add(verdict, CHECK_KIND_SEARCH, message)
+                            .setNode(node.value())
+                            .setTable(id.table())
+                            .setPartition(id.partition()));
         });
     }
 

@@ -316,12 +316,14 @@ record ReplicaService(
     }
 
     CompletionStage<TransferPrimaryResponse> transferPrimary(TransferPrimaryRequest request, Call call) {
-        return commands.send(request, call).thenCompose(done -> becomesPrimary(request, call.deadlineNanos())
-                .thenApply(shown -> TransferPrimaryResponse.newBuilder()
-                        .setEpoch(Math.max(
-                                done.epoch(), shown ? view.current().epoch().value() : 0))
-                        .setDone(shown)
-                        .build()));
+        return commands.send(request, call)
+                .thenCompose(done -> becomesPrimary(request, call.deadlineNanos())
+                        .thenApply(shown -> TransferPrimaryResponse.newBuilder()
+                                .setEpoch(Math.max(
+                                        done.epoch(),
+                                        shown ? view.current().epoch().value() : 0))
+                                .setDone(shown)
+                                .build()));
     }
 
     /** Completes with true when the topology shows the node as primary, or with false at the deadline. */

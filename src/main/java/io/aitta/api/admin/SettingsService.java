@@ -86,10 +86,10 @@ record SettingsService(
 
     private static Setting setting(String key, Map<NodeId, NodeReport> reports) {
         var values = new LinkedHashMap<SettingValue, SettingValue.Builder>();
-        reports.forEach(
-                (node, report) -> Optional.ofNullable(report.getSettingsMap().get(key))
-                        .ifPresent(value -> values.computeIfAbsent(value, SettingValue::toBuilder)
-                                .addNodes(node.value())));
+        reports.forEach((node, report) -> Optional.ofNullable(
+                        report.getSettingsMap().get(key))
+                .ifPresent(value ->
+                        values.computeIfAbsent(value, SettingValue::toBuilder).addNodes(node.value())));
         long distinct = reports.values().stream()
                 .map(report ->
                         Optional.ofNullable(report.getSettingsMap().get(key)).map(SettingValue::getValue))

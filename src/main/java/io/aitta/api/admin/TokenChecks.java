@@ -27,9 +27,12 @@ final class TokenChecks {
 
     static List<CheckFinding.Builder> findings(ClusterState cluster) {
         var inFiles = new TreeMap<String, Long>();
-        cluster.reports().nodes().values().forEach(report -> report.getSecurity()
-                .getTokenFileExpiriesMap()
-                .forEach((name, millis) -> inFiles.merge(name, millis, Math::min)));
+        cluster.reports()
+                .nodes()
+                .values()
+                .forEach(report -> report.getSecurity()
+                        .getTokenFileExpiriesMap()
+                        .forEach((name, millis) -> inFiles.merge(name, millis, Math::min)));
         return Stream.of(
                         finding(
                                 TokenExpiries.of(cluster.topology().users()),

@@ -161,13 +161,16 @@ record TopologyChecks(ClusterState cluster, Findings findings) {
             partition
                     .splittingFrom()
                     .map(parent -> "is being split from partition " + parent.partition())
-                    .or(() -> cluster.reports().usage().of(partition).flatMap(usage -> SplitPolicy.advice(
-                                    cluster.splits(),
-                                    table,
-                                    usage,
-                                    cluster.reports().usage().crossingIfSplit(usage))
-                            .or(() -> SplitPolicy.hotBucket(
-                                    usage, cluster.reports().usage()))))
+                    .or(() -> cluster.reports()
+                            .usage()
+                            .of(partition)
+                            .flatMap(usage -> SplitPolicy.advice(
+                                            cluster.splits(),
+                                            table,
+                                            usage,
+                                            cluster.reports().usage().crossingIfSplit(usage))
+                                    .or(() -> SplitPolicy.hotBucket(
+                                            usage, cluster.reports().usage()))))
                     .ifPresent(what -> findings.add(
                                     CHECK_VERDICT_HEALTHY,
                                     CHECK_KIND_SPLIT,

@@ -167,15 +167,12 @@ final class RequestKeys {
             return request;
         }
         ByteString prefix = overlapping.get(0);
-        Object value =
-                switch (selection.getJavaType()) {
-                    case MESSAGE ->
-                        rangeOf(selection, request).toBuilder()
-                                .setPrefix(prefix)
-                                .build();
-                    case STRING -> KeyText.write(prefix, prefix.size());
-                    default -> prefix;
-                };
+        Object value = switch (selection.getJavaType()) {
+            case MESSAGE ->
+                rangeOf(selection, request).toBuilder().setPrefix(prefix).build();
+            case STRING -> KeyText.write(prefix, prefix.size());
+            default -> prefix;
+        };
         return request.toBuilder().setField(selection, value).build();
     }
 

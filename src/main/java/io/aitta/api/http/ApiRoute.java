@@ -92,20 +92,18 @@ public record ApiRoute(
         var http = ProtoOptions.get(rpc, AnnotationsProto.http);
         var access = ProtoOptions.get(rpc, OptionsProto.access);
         var method = Method.valueOf(http.getPatternCase().name());
-        String path =
-                switch (method) {
-                    case GET -> http.getGet();
-                    case POST -> http.getPost();
-                    case PUT -> http.getPut();
-                    case DELETE -> http.getDelete();
-                };
-        var need =
-                switch (access.getRole()) {
-                    case ROLE_ANY_TOKEN, ROLE_MONITOR -> HttpGuard.RequiredPermission.READ;
-                    case ROLE_READ_ONLY -> HttpGuard.RequiredPermission.READ_DATA;
-                    case ROLE_READ_WRITE -> HttpGuard.RequiredPermission.WRITE_DATA;
-                    default -> HttpGuard.RequiredPermission.READ_AS_ADMIN;
-                };
+        String path = switch (method) {
+            case GET -> http.getGet();
+            case POST -> http.getPost();
+            case PUT -> http.getPut();
+            case DELETE -> http.getDelete();
+        };
+        var need = switch (access.getRole()) {
+            case ROLE_ANY_TOKEN, ROLE_MONITOR -> HttpGuard.RequiredPermission.READ;
+            case ROLE_READ_ONLY -> HttpGuard.RequiredPermission.READ_DATA;
+            case ROLE_READ_WRITE -> HttpGuard.RequiredPermission.WRITE_DATA;
+            default -> HttpGuard.RequiredPermission.READ_AS_ADMIN;
+        };
         return new ApiRoute(
                 rpc,
                 method,

@@ -338,13 +338,14 @@ public final class LockService {
 
     /** The change request of a cancelled stream ends with its timer, within {@link Call#PROGRESS_INTERVAL}. */
     private Source<ObserveResponse, NotUsed> holdersOf(LockKeys keys) {
-        return Source.unfoldAsync(Optional.<Observed>empty(), last -> last.map(
-                                known -> changed(keys, known.header, known.nanosUntilProgress()))
-                        .orElseGet(() -> CompletableFuture.completedFuture(true))
-                        .thenCompose(due -> run(keys.read().build()))
-                        .thenCompose(read -> leases(this::run)
-                                .holderIn(keys, read.getResults(0))
-                                .thenApply(holder -> Optional.of(observed(last, read.getHeader(), holder)))))
+        return Source.unfoldAsync(
+                        Optional.<Observed>empty(),
+                        last -> last.map(known -> changed(keys, known.header, known.nanosUntilProgress()))
+                                .orElseGet(() -> CompletableFuture.completedFuture(true))
+                                .thenCompose(due -> run(keys.read().build()))
+                                .thenCompose(read -> leases(this::run)
+                                        .holderIn(keys, read.getResults(0))
+                                        .thenApply(holder -> Optional.of(observed(last, read.getHeader(), holder)))))
                 .mapConcat(responses -> responses);
     }
 

@@ -45,8 +45,9 @@ final class WatchLocator {
 
     private CompletableFuture<List<WatchPosition>> newest(SlotRange slots, TableRoutes routes, long deadlineNanos) {
         var ends = routes.partitionsIn(slots)
-                .mapToObj(id -> where(id).thenApply(kept -> new WatchPosition(id, kept.slots(), kept.index())
-                        .within(slots).stream().toList()));
+                .mapToObj(id -> where(id)
+                        .thenApply(kept -> new WatchPosition(id, kept.slots(), kept.index())
+                                .within(slots).stream().toList()));
         return all(ends).thenCompose(found -> {
             var positions = new ArrayList<WatchPosition>();
             int next = slots.first();
@@ -70,9 +71,10 @@ final class WatchLocator {
      * instead, because the split entry may be among the lost changes.
      */
     CompletableFuture<List<WatchPosition>> retained(List<WatchPosition> positions) {
-        return all(positions.stream().map(position -> where(position.partition())
-                .thenCompose(kept ->
-                        position.index() < kept.oldestAfter() && !kept.slots().contains(position.slots())
+        return all(positions.stream()
+                .map(position -> where(position.partition())
+                        .thenCompose(kept -> position.index() < kept.oldestAfter()
+                                        && !kept.slots().contains(position.slots())
                                 ? newest(position.slots())
                                 : CompletableFuture.completedFuture(
                                         List.of(position.at(Math.max(position.index(), kept.oldestAfter())))))));

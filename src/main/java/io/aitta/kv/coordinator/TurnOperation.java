@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
  * @param session the operation's place in its client's write session, without an outcome; null if it has none
  */
 record TurnOperation(
-        Operation operation, CommandTable commands, List<ByteString> keys, @Nullable SessionRecord session) {
+        Operation operation,
+        CommandTable commands,
+        List<ByteString> keys,
+        @Nullable SessionRecord session) {
 
     /** Empty if the bytes are not an operation that a coordinator takes. */
     static Optional<TurnOperation> decode(byte[] encoded, CommandTable commands) {

@@ -28,8 +28,9 @@ final class WriteSets {
 
     void add(Change change) {
         if (change.hasFollowing()) {
-            rows.partitionsOf(SlotRanges.decode(change.getSlots())).forEach(partition -> of(partition)
-                    .addChanges(change.toBuilder().clearSlots()));
+            rows.partitionsOf(SlotRanges.decode(change.getSlots()))
+                    .forEach(partition ->
+                            of(partition).addChanges(change.toBuilder().clearSlots()));
             return;
         } else if (change.getKind() != Change.Kind.RANGE_DELETED) {
             of(rows.partitionOf(change.getKey())).addChanges(change);

@@ -58,8 +58,10 @@ public final class IndexRows {
 
     public static boolean hasOtherIndex(RowReader rows, ByteString name) {
         var prefix = Kind.INDEX.prefix;
-        return rows.visit(key(prefix), key(KeySpan.ofPrefix(prefix).to()), (key, row) -> RowLayout.keyIn(key)
-                .equals(Kind.INDEX.row(name)));
+        return rows.visit(
+                key(prefix),
+                key(KeySpan.ofPrefix(prefix).to()),
+                (key, row) -> RowLayout.keyIn(key).equals(Kind.INDEX.row(name)));
     }
 
     static void write(IndexChange change, RowLayout.Writer rows) {

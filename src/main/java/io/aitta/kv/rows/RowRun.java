@@ -176,26 +176,23 @@ public final class RowRun {
 
     private static void checkKey(byte[] key, SlotRange slots) {
         checkArgument(key.length > RowLayout.PREFIX_BYTES, "a row has no key");
-        int bucket =
-                switch (RowLayout.typeOf(key)) {
-                    case RowLayout.VALUE -> KeyHash.bucketOf(key, RowLayout.PREFIX_BYTES, key.length);
-                    case RowLayout.FIELD ->
-                        KeyHash.bucketOf(FieldKey.of(RowLayout.keyIn(key)).key().toByteArray());
-                    case RowLayout.EXPIRY -> {
-                        checkArgument(
-                                key.length > RowLayout.PREFIX_BYTES + Long.BYTES,
-                                "an entry of the expiry index has no key");
-                        yield KeyHash.bucketOf(key, RowLayout.PREFIX_BYTES + Long.BYTES, key.length);
-                    }
-                    case RowLayout.REQUEST -> {
-                        checkArgument(
-                                key.length == RequestRows.KEY_BYTES && RequestRows.windowIn(key) > 0,
-                                "a remembered request has an invalid key");
-                        yield RowLayout.bucketOf(key);
-                    }
-                    default ->
-                        throw new IllegalArgumentException("a row is no key, element or entry of the expiry index");
-                };
+        int bucket = switch (RowLayout.typeOf(key)) {
+            case RowLayout.VALUE -> KeyHash.bucketOf(key, RowLayout.PREFIX_BYTES, key.length);
+            case RowLayout.FIELD ->
+                KeyHash.bucketOf(FieldKey.of(RowLayout.keyIn(key)).key().toByteArray());
+            case RowLayout.EXPIRY -> {
+                checkArgument(
+                        key.length > RowLayout.PREFIX_BYTES + Long.BYTES, "an entry of the expiry index has no key");
+                yield KeyHash.bucketOf(key, RowLayout.PREFIX_BYTES + Long.BYTES, key.length);
+            }
+            case RowLayout.REQUEST -> {
+                checkArgument(
+                        key.length == RequestRows.KEY_BYTES && RequestRows.windowIn(key) > 0,
+                        "a remembered request has an invalid key");
+                yield RowLayout.bucketOf(key);
+            }
+            default -> throw new IllegalArgumentException("a row is no key, element or entry of the expiry index");
+        };
         checkArgument(bucket == RowLayout.bucketOf(key), "a row is not in the bucket of its key");
         checkArgument(
                 bucket >= slots.firstBucket() && bucket <= slots.lastBucket(), "a row belongs to another partition");

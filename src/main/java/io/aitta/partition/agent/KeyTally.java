@@ -210,11 +210,13 @@ public final class KeyTally {
                                 .usage()
                                 .setTable(entry.getKey().table)
                                 .setPrefix(entry.getKey().name)));
-        largestFirst(largest, KeySize::estimate).stream().limit(maxKeys).forEach(entry -> sample.addLargestKeysBuilder()
-                .setKey(entry.getKey().name)
-                .setUsage(entry.getValue()
-                        .key
-                        .setBytes(Math.round(entry.getValue().estimate()))));
+        largestFirst(largest, KeySize::estimate).stream()
+                .limit(maxKeys)
+                .forEach(entry -> sample.addLargestKeysBuilder()
+                        .setKey(entry.getKey().name)
+                        .setUsage(entry.getValue()
+                                .key
+                                .setBytes(Math.round(entry.getValue().estimate()))));
         return sample.build();
     }
 }

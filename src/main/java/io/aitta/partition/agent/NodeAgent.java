@@ -217,17 +217,23 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
-        node.metrics().crossPartition().tick(now, first -> node.topology()
-                .get()
-                .table(first.table())
-                .filter(table -> table.partition(0).equals(first))
-                .isPresent());
+        node.metrics()
+                .crossPartition()
+                .tick(
+                        now,
+                        first -> node.topology()
+                                .get()
+                                .table(first.table())
+                                .filter(table -> table.partition(0).equals(first))
+                                .isPresent());
         if (trafficMeter.isKnown()) {
-            history.sample(now, () -> NodeSample.newBuilder()
-                    .setTraffic(traffic.total())
-                    .setMaxLag(node.metrics().replicas().maxLag())
-                    .setProcess(cpuAndMemory())
-                    .build());
+            history.sample(
+                    now,
+                    () -> NodeSample.newBuilder()
+                            .setTraffic(traffic.total())
+                            .setMaxLag(node.metrics().replicas().maxLag())
+                            .setProcess(cpuAndMemory())
+                            .build());
         }
         return this;
     }
@@ -249,11 +255,14 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 responses.add(replica.report());
             }
         }
-        whenResponded(responses, ask.limitMillis(), () -> ask.replyTo()
-                .tell(new Reports(responses.stream()
-                        .flatMap(response -> response.getNow(Optional.empty()).stream())
-                        .map(report -> report.withEpoch(epoch))
-                        .toList())));
+        whenResponded(
+                responses,
+                ask.limitMillis(),
+                () -> ask.replyTo()
+                        .tell(new Reports(responses.stream()
+                                .flatMap(response -> response.getNow(Optional.empty()).stream())
+                                .map(report -> report.withEpoch(epoch))
+                                .toList())));
         return this;
     }
 
@@ -363,12 +372,14 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setFenced(node.participation().isFenced())
                 .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());
-        node.disks().get().forEach(disk -> vitals.addDisksBuilder()
-                .setPath(disk.path())
-                .setFreeBytes(disk.freeBytes())
-                .setTotalBytes(disk.totalBytes())
-                .setReserveBytes(disk.reserveBytes())
-                .setFull(disk.isFull()));
+        node.disks()
+                .get()
+                .forEach(disk -> vitals.addDisksBuilder()
+                        .setPath(disk.path())
+                        .setFreeBytes(disk.freeBytes())
+                        .setTotalBytes(disk.totalBytes())
+                        .setReserveBytes(disk.reserveBytes())
+                        .setFull(disk.isFull()));
         return vitals;
     }
 
@@ -462,8 +473,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             state.setStarting(replica == null ? !node.participation().isSuspended() : replica.isStarting());
             return report.build();
         }
-        replica.gauges().snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())
-                .setSnapshotBytes(snapshot.total()));
+        replica.gauges()
+                .snapshotProgress()
+                .ifPresent(
+                        snapshot -> report.setReceivedBytes(snapshot.fetched()).setSnapshotBytes(snapshot.total()));
         status.primary().ifPresent(primary -> report.setPrimary(primary.value()));
         replica.learnerLagMillis().forEach((learner, millis) -> report.putLearnerLagMillis(learner.value(), millis));
         state.setTerm(status.term().value())

@@ -110,9 +110,13 @@ public class NodeAgentClient {
      */
     public CompletionStage<List<PartitionReport>> reports(
             NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        return inBatches(List.copyOf(partitions), limit, (batch, left) -> this.<NodeAgent.Reports>ask(
-                        node, left, replyTo -> new NodeAgent.GetReports(batch, left.toMillis(), replyTo))
-                .thenApply(response -> response.map(NodeAgent.Reports::reports).orElse(List.of())));
+        return inBatches(
+                List.copyOf(partitions),
+                limit,
+                (batch, left) -> this.<NodeAgent.Reports>ask(
+                                node, left, replyTo -> new NodeAgent.GetReports(batch, left.toMillis(), replyTo))
+                        .thenApply(response ->
+                                response.map(NodeAgent.Reports::reports).orElse(List.of())));
     }
 
     /**
@@ -127,10 +131,13 @@ public class NodeAgentClient {
                 throw new IllegalArgumentException(command + " is for " + command.primary() + ", not for " + node);
             }
         }
-        return inBatches(List.copyOf(commands), limit, (batch, left) -> this.<NodeAgent.Performed>ask(
-                        node, left, replyTo -> new NodeAgent.PerformCommands(batch, left.toMillis(), replyTo))
-                .thenApply(response ->
-                        response.map(NodeAgent.Performed::declined).orElseGet(() -> timedOut(node, batch))));
+        return inBatches(
+                List.copyOf(commands),
+                limit,
+                (batch, left) -> this.<NodeAgent.Performed>ask(
+                                node, left, replyTo -> new NodeAgent.PerformCommands(batch, left.toMillis(), replyTo))
+                        .thenApply(response ->
+                                response.map(NodeAgent.Performed::declined).orElseGet(() -> timedOut(node, batch))));
     }
 
     private static List<Declined> timedOut(NodeId node, List<ReplicaCommand> commands) {

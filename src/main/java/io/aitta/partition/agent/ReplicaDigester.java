@@ -135,8 +135,10 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
             ask.replyTo().tell(begin(key));
         } else {
             run.askedNanos = System.nanoTime();
-            NodeAgent.whenResponded(ask.begin() ? List.of() : List.of(run.ended), ask.limitMillis(), () -> ask.replyTo()
-                    .tell(run.now));
+            NodeAgent.whenResponded(
+                    ask.begin() ? List.of() : List.of(run.ended),
+                    ask.limitMillis(),
+                    () -> ask.replyTo().tell(run.now));
         }
         return this;
     }

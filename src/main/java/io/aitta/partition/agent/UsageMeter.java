@@ -275,8 +275,8 @@ public final class UsageMeter {
             }
         });
         var shares = new HashMap<PartitionId, Double>();
-        straddling.forEach(
-                (id, count) -> shares.put(id, (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L))));
+        straddling.forEach((id, count) ->
+                shares.put(id, (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L))));
         return new ClusterUsage(
                 new DiskCapacity(available, sizes),
                 partitions,

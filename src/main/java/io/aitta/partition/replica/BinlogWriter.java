@@ -37,7 +37,8 @@ final class BinlogWriter {
      * @param rows empty if the step only waits for the earlier ones
      * @param checkpoint null unless one is to be saved after these rows
      */
-    private record Step(List<byte[]> rows, long bytes, @Nullable Checkpoint checkpoint, Runnable whenDurable) {}
+    private record Step(
+            List<byte[]> rows, long bytes, @Nullable Checkpoint checkpoint, Runnable whenDurable) {}
 
     private final ReplicaActor actor;
     private final ActorTasks tasks;

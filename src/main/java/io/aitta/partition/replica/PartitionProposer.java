@@ -163,13 +163,18 @@ class PartitionProposer implements Proposer {
         }
         recall(result.recalled(), current);
         var proposal = context.proposalOf(batches, result);
-        result.deliveries().forEach((lane, outcome) -> proposal.writes()
-                .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
+        result.deliveries()
+                .forEach((lane, outcome) -> proposal.writes()
+                        .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
         polls.keySet().removeIf(lane -> !current.hasLane(lane));
-        local.cost().evaluated(executed, local.nowNanos() - beginNanos, () -> batches.stream()
-                .limit(result.responses().size())
-                .flatMap(write -> write.operations().stream())
-                .toList());
+        local.cost()
+                .evaluated(
+                        executed,
+                        local.nowNanos() - beginNanos,
+                        () -> batches.stream()
+                                .limit(result.responses().size())
+                                .flatMap(write -> write.operations().stream())
+                                .toList());
         return proposal;
     }
 

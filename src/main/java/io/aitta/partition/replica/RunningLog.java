@@ -241,8 +241,9 @@ final class RunningLog {
                 .map(Effect.Declined.class::cast)
                 .findFirst();
         declined.ifPresent(ready.effects()::remove);
-        driver.carryOut(ready, () -> perform.response()
-                .complete(declined.map(why -> new Declined(adminCommand, why.message()))));
+        driver.carryOut(
+                ready,
+                () -> perform.response().complete(declined.map(why -> new Declined(adminCommand, why.message()))));
     }
 
     private static Input inputOf(ReplicaCommand adminCommand) {

@@ -120,11 +120,12 @@ public final class PeerCodec {
             boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
             var kind = isStopping || !fault.stuck().isEmpty() ? Fault.Kind.REJOINING : fault.kind();
             record.setFaultKind(kind.name()).setFaultMessage(fault.message()).setIsStopping(isStopping);
-            fault.stuck().forEach(stuck -> record.addStuckBuilder()
-                    .setTable(stuck.partition().table())
-                    .setTableEpoch(stuck.partition().tableEpoch())
-                    .setPartition(stuck.partition().partition())
-                    .setRequest(stuck.request()));
+            fault.stuck()
+                    .forEach(stuck -> record.addStuckBuilder()
+                            .setTable(stuck.partition().table())
+                            .setTableEpoch(stuck.partition().tableEpoch())
+                            .setPartition(stuck.partition().partition())
+                            .setRequest(stuck.request()));
         });
         return record.build().toByteArray();
     }

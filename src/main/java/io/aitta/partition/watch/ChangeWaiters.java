@@ -164,16 +164,17 @@ final class ChangeWaiters {
             if (news.entries().stream().anyMatch(entry -> entry.changes().hasSplit())) {
                 touched.addAll(keys.keySet());
             } else if (!keys.isEmpty()) {
-                news.entries().forEach(entry -> entry.changes().getChangesList().forEach(change -> {
-                    if (change.getKind() == Change.Kind.RANGE_DELETED) {
-                        var range = new KeySpan(change.getKey(), change.getTo());
-                        keys.keySet().stream()
-                                .filter(span -> range.contains(span.from()))
-                                .forEach(touched::add);
-                    } else {
-                        touched.add(KeySpan.ofKey(change.getKey()));
-                    }
-                }));
+                news.entries()
+                        .forEach(entry -> entry.changes().getChangesList().forEach(change -> {
+                            if (change.getKind() == Change.Kind.RANGE_DELETED) {
+                                var range = new KeySpan(change.getKey(), change.getTo());
+                                keys.keySet().stream()
+                                        .filter(span -> range.contains(span.from()))
+                                        .forEach(touched::add);
+                            } else {
+                                touched.add(KeySpan.ofKey(change.getKey()));
+                            }
+                        }));
             }
             touched.forEach(span -> respondToWaiters(span, news));
         }

@@ -200,8 +200,9 @@ final class Evidence {
             // An optimization: a peer's reachable nodes are all among the candidates, so a peer that reports as many
             // nodes as there are candidates has no broken link.
             if (running.contains(node) && (node.equals(self) || reached.size() < candidates)) {
-                running.stream().filter(other -> !reached.contains(other)).forEach(other -> builder.add(node, other)
-                        .add(other, node));
+                running.stream()
+                        .filter(other -> !reached.contains(other))
+                        .forEach(other -> builder.add(node, other).add(other, node));
             }
         });
         var links = builder.build();

@@ -69,10 +69,12 @@ public final class RequestMetrics {
         var counter = rejections.get(reason);
         if (counter == null) {
             String label = rejections.size() < MAX_REASONS ? reason : TableLabels.OTHER;
-            counter = rejections.computeIfAbsent(label, name -> Counter.builder("aitta.errors")
-                    .description("Errors returned to clients, by reason")
-                    .tag("reason", name)
-                    .register(registry));
+            counter = rejections.computeIfAbsent(
+                    label,
+                    name -> Counter.builder("aitta.errors")
+                            .description("Errors returned to clients, by reason")
+                            .tag("reason", name)
+                            .register(registry));
         }
         counter.increment();
     }
@@ -156,11 +158,13 @@ public final class RequestMetrics {
 
         /** Counts a stream that has completed. */
         public void streamEnded(Outcome outcome) {
-            streams.computeIfAbsent(outcome, is -> Counter.builder("aitta.streams.ended")
-                            .description("Watches, streamed scans and blocked commands that have ended")
-                            .tag("operation", name)
-                            .tag("outcome", is.label())
-                            .register(registry))
+            streams.computeIfAbsent(
+                            outcome,
+                            is -> Counter.builder("aitta.streams.ended")
+                                    .description("Watches, streamed scans and blocked commands that have ended")
+                                    .tag("operation", name)
+                                    .tag("outcome", is.label())
+                                    .register(registry))
                     .increment();
         }
 
@@ -229,13 +233,15 @@ public final class RequestMetrics {
             var timer = timers.get(outcome);
             return timer != null
                     ? timer
-                    : timers.computeIfAbsent(outcome, is -> Timer.builder("aitta.request.duration")
-                            .description("Time from reading a request to sending its response")
-                            .tag("operation", operation)
-                            .tag("table", table)
-                            .tag("outcome", is.label())
-                            .serviceLevelObjectives(Latency.bounds())
-                            .register(registry));
+                    : timers.computeIfAbsent(
+                            outcome,
+                            is -> Timer.builder("aitta.request.duration")
+                                    .description("Time from reading a request to sending its response")
+                                    .tag("operation", operation)
+                                    .tag("table", table)
+                                    .tag("outcome", is.label())
+                                    .serviceLevelObjectives(Latency.bounds())
+                                    .register(registry));
         }
 
         void remove() {

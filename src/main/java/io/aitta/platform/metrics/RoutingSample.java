@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param run the pipelined writes with which the request was sent; null if they cannot matter
  * @param hashTag a tag that would keep the request's keys together; empty if none suggests itself
  */
-public record RoutingSample(String name, SlotRange slots, @Nullable WriteRun run, String hashTag) {
+public record RoutingSample(
+        String name, SlotRange slots, @Nullable WriteRun run, String hashTag) {
     private static final int COORDINATOR = -1;
 
     /** @param firstSlots the first slot of each partition */

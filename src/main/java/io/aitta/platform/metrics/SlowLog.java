@@ -31,7 +31,8 @@ public final class SlowLog {
      * @param command the Redis command; null for requests of other ports, and after {@link #forgetCommands}
      * @param furtherWaiters how many later requests have waited for the same write as this request
      */
-    public record Entry(long id, SlowRequest request, @Nullable Command command, int furtherWaiters) {
+    public record Entry(
+            long id, SlowRequest request, @Nullable Command command, int furtherWaiters) {
         /** @param node the node that received the request */
         public io.aitta.proto.v1.SlowRequest message(NodeId node) {
             return request.message(node).toBuilder()

@@ -155,22 +155,20 @@ public final class ElementCodec {
         var fields = new ArrayList<HashField>();
         for (var row : change.getFieldsList()) {
             var name = withoutGeneration(type, row.getName());
-            Optional<ByteString> visible =
-                    switch (type) {
-                        case VALUE_TYPE_LIST ->
-                            Optional.of(ByteString.EMPTY)
-                                    .filter(none ->
-                                            row.hasValue() && LIST_WRITES.contains(event) && ListValue.isItem(name));
-                        // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
-                        // must not see that write.
-                        case VALUE_TYPE_SET ->
-                            SetValue.memberOf(name).filter(member -> !row.hasValue() || !SET_REMOVALS.contains(event));
-                        case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
-                        case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
-                        case VALUE_TYPE_ARRAY -> Optional.of(ArrayValue.indexText(name));
-                        case VALUE_TYPE_JSON -> Optional.empty();
-                        default -> HashValue.fieldOf(name);
-                    };
+            Optional<ByteString> visible = switch (type) {
+                case VALUE_TYPE_LIST ->
+                    Optional.of(ByteString.EMPTY)
+                            .filter(none -> row.hasValue() && LIST_WRITES.contains(event) && ListValue.isItem(name));
+                // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
+                // must not see that write.
+                case VALUE_TYPE_SET ->
+                    SetValue.memberOf(name).filter(member -> !row.hasValue() || !SET_REMOVALS.contains(event));
+                case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
+                case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
+                case VALUE_TYPE_ARRAY -> Optional.of(ArrayValue.indexText(name));
+                case VALUE_TYPE_JSON -> Optional.empty();
+                default -> HashValue.fieldOf(name);
+            };
             visible.map(HashField.newBuilder()::setName)
                     .map(field -> row.hasValue() ? field.setValue(visibleValue(type, row.getValue())) : field)
                     .ifPresent(field -> fields.add(field.build()));

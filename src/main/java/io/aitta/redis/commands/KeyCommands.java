@@ -211,12 +211,11 @@ public final class KeyCommands {
             if (PackedRows.separateRows(value) == 0) {
                 throw exceeded;
             }
-            String setting =
-                    switch (exceeded.reason) {
-                        case REQUEST_TOO_LARGE -> "request-bytes";
-                        case REQUEST_TOO_SLOW -> "execution-time";
-                        default -> throw exceeded;
-                    };
+            String setting = switch (exceeded.reason) {
+                case REQUEST_TOO_LARGE -> "request-bytes";
+                case REQUEST_TOO_SLOW -> "execution-time";
+                default -> throw exceeded;
+            };
             // Replace the usual message. It advises splitting the request, which is impossible for RENAME.
             throw new MeteredRows.LimitExceeded(
                     exceeded.reason,

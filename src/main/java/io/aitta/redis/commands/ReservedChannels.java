@@ -26,8 +26,8 @@ public final class ReservedChannels {
      * The events of Redis Sentinel. Clients connect to the addresses in these messages, and send their tokens there.
      * Aitta sends only {@link #SWITCH_MASTER}, but client libraries also act on the others.
      */
-    private static final Set<ByteString> SENTINEL_EVENTS = Stream.of(
-                    """
+    private static final Set<ByteString> SENTINEL_EVENTS =
+            Stream.of("""
                     +switch-master +sentinel +sentinel-address-switch +sentinel-address-update +sentinel-invalid-addr
                     -dup-sentinel +reboot +reset-master +monitor -monitor +set +slave +sdown -sdown +odown -odown
                     +role-change -role-change +convert-to-slave +fix-slave-config +new-epoch +config-update-from
@@ -36,10 +36,7 @@ public final class ReservedChannels {
                     +failover-state-reconf-slaves +failover-end +failover-end-for-timeout -failover-abort-not-elected
                     -failover-abort-no-good-slave -failover-abort-slave-timeout +slave-reconf-sent +slave-reconf-sent-be
                     +slave-reconf-inprog +slave-reconf-done -slave-reconf-sent-timeout +replica-reconf-done +tilt -tilt
-                    __sentinel__:hello"""
-                            .split("\\s+"))
-            .map(ByteString::copyFromUtf8)
-            .collect(Collectors.toUnmodifiableSet());
+                    __sentinel__:hello""".split("\\s+")).map(ByteString::copyFromUtf8).collect(Collectors.toUnmodifiableSet());
 
     private static final ByteString KEYEVENT = ByteString.copyFromUtf8("__keyevent@");
 

@@ -154,10 +154,12 @@ public record DumpedElements(CommandService redis) implements ElementBrowser {
             items = items.subList(0, 2);
         }
         int maxBytes = type == ValueType.VALUE_TYPE_JSON ? DOCUMENT_BYTES : ITEM_BYTES;
-        items.stream().limit(MAX_ITEMS).forEach(item -> shown.addItemsBuilder()
-                .setText(KeyText.write(item, maxBytes))
-                .setSize(item.size())
-                .setShortened(item.size() > maxBytes));
+        items.stream()
+                .limit(MAX_ITEMS)
+                .forEach(item -> shown.addItemsBuilder()
+                        .setText(KeyText.write(item, maxBytes))
+                        .setSize(item.size())
+                        .setShortened(item.size() > maxBytes));
         return shown.setItemsLeftOut(items.size() - shown.getItemsCount()).build();
     }
 }

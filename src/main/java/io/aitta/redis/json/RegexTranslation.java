@@ -202,13 +202,12 @@ final class RegexTranslation {
         }
         String text = escape.group();
         boolean isNegated = Character.isUpperCase(text.charAt(1));
-        String members =
-                switch (text.charAt(1)) {
-                    case 'd', 'D' -> "\\p{Nd}";
-                    case 's', 'S' -> "\\t-\\r\\x{85}\\p{Z}";
-                    case 'w', 'W' -> "\\p{L}\\p{M}\\p{Nd}\\p{Nl}\\p{Pc}";
-                    default -> "";
-                };
+        String members = switch (text.charAt(1)) {
+            case 'd', 'D' -> "\\p{Nd}";
+            case 's', 'S' -> "\\t-\\r\\x{85}\\p{Z}";
+            case 'w', 'W' -> "\\p{L}\\p{M}\\p{Nd}\\p{Nl}\\p{Pc}";
+            default -> "";
+        };
         heapBytes += CLASS_BYTES;
         if (members.isEmpty()) {
             emit(text, classesInOutline.add(text) ? text : "\\d");

@@ -84,12 +84,11 @@ final class JsonLibrary {
             int results = 0;
             for (var setting : parameters) {
                 int index = results + 1;
-                int value =
-                        switch (stack.type(index)) {
-                            case BOOLEAN -> stack.isTrue(index) ? 1 : 0;
-                            case STRING -> List.of("off", "on").indexOf(stack.string(index));
-                            default -> stack.integer(index, get(setting));
-                        };
+                int value = switch (stack.type(index)) {
+                    case BOOLEAN -> stack.isTrue(index) ? 1 : 0;
+                    case STRING -> List.of("off", "on").indexOf(stack.string(index));
+                    default -> stack.integer(index, get(setting));
+                };
                 if (value < 0 || value > setting.max) {
                     throw stack.badArgument(index, "expected integer between 0 and " + setting.max);
                 }
@@ -138,12 +137,11 @@ final class JsonLibrary {
         out.add('{');
         stack.pushNil();
         for (String separator = ""; stack.next(); separator = ",") {
-            String name =
-                    switch (stack.type(-2)) {
-                        case STRING -> stack.string(-2);
-                        case NUMBER -> format(stack, stack.number(-2));
-                        default -> throw cannotSerialize(stack.type(-2), "table key must be a number or string");
-                    };
+            String name = switch (stack.type(-2)) {
+                case STRING -> stack.string(-2);
+                case NUMBER -> format(stack, stack.number(-2));
+                default -> throw cannotSerialize(stack.type(-2), "table key must be a number or string");
+            };
             quote(name, out.add(separator));
             encode(stack, out.add(':'), depth + 1);
         }

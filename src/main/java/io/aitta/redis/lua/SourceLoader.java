@@ -90,13 +90,12 @@ final class SourceLoader {
         skip(in, 1); // stack size
         skip(in, 4L * in.getInt()); // instructions
         for (int constants = in.getInt(); constants > 0; constants--) {
-            long size =
-                    switch (LuaStack.Type.values()[in.get()]) {
-                        case BOOLEAN -> 1;
-                        case NUMBER -> Double.BYTES;
-                        case STRING -> in.getLong();
-                        default -> 0;
-                    };
+            long size = switch (LuaStack.Type.values()[in.get()]) {
+                case BOOLEAN -> 1;
+                case NUMBER -> Double.BYTES;
+                case STRING -> in.getLong();
+                default -> 0;
+            };
             skip(in, size);
         }
         for (int functions = in.getInt(); functions > 0; functions--) {

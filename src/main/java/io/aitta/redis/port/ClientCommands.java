@@ -229,12 +229,11 @@ public final class ClientCommands {
         if (call.size() < 3 || call.size() > 4) {
             throw call.wrongSubcommandArity();
         }
-        Reply reply =
-                switch (call.size() == 4 ? call.word(3) : "TIMEOUT") {
-                    case "TIMEOUT" -> Reply.NIL_ARRAY;
-                    case "ERROR" -> Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-                    default -> throw new RedisException("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-                };
+        Reply reply = switch (call.size() == 4 ? call.word(3) : "TIMEOUT") {
+            case "TIMEOUT" -> Reply.NIL_ARRAY;
+            case "ERROR" -> Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+            default -> throw new RedisException("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+        };
         long id = call.integer(2);
         var target = all(call).filter(client -> client.id == id).findAny();
         return Replies.flag(target.isPresent() && Waiter.unblock(target.get(), reply));

@@ -184,10 +184,11 @@ public final class Fragment {
     Stream<PartitionId> lockedForWriting() {
         return outcome == null || !mayWrite()
                 ? Stream.empty()
-                : outcome.getLockedAtList().stream().map(lock -> (written.isEmpty()
-                                ? partition
-                                : written.get(0).partition())
-                        .sibling(lock.getPartition()));
+                : outcome.getLockedAtList().stream()
+                        .map(lock -> (written.isEmpty()
+                                        ? partition
+                                        : written.get(0).partition())
+                                .sibling(lock.getPartition()));
     }
 
     public List<LogPosition> written() {

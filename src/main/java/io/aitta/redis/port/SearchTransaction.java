@@ -42,10 +42,14 @@ final class SearchTransaction {
                 exec.readableKeys());
         return new Plan.Async(() -> {
             long deadlineNanos = services.deadline();
-            return services.routing().acrossSwitch(table, deadlineNanos, routes -> services.node()
-                    .partitions()
-                    .search(routes.id(0), query, deadlineNanos)
-                    .thenApply(response -> reply(commands, response)));
+            return services.routing()
+                    .acrossSwitch(
+                            table,
+                            deadlineNanos,
+                            routes -> services.node()
+                                    .partitions()
+                                    .search(routes.id(0), query, deadlineNanos)
+                                    .thenApply(response -> reply(commands, response)));
         });
     }
 

@@ -117,12 +117,11 @@ final class TrackingCommands {
             throw new RedisException("ERR CLIENT CACHING can be called only when the client is in tracking mode with"
                     + " OPTIN or OPTOUT mode enabled");
         }
-        var needed =
-                switch (request.word(2)) {
-                    case "YES" -> Mode.OPTIN;
-                    case "NO" -> Mode.OPTOUT;
-                    default -> throw RedisException.syntax();
-                };
+        var needed = switch (request.word(2)) {
+            case "YES" -> Mode.OPTIN;
+            case "NO" -> Mode.OPTOUT;
+            default -> throw RedisException.syntax();
+        };
         if (tracker.mode != needed) {
             throw new RedisException("ERR CLIENT CACHING " + request.word(2)
                     + " is only valid when tracking is enabled in " + needed + " mode.");

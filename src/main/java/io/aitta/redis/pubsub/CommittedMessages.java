@@ -228,8 +228,9 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
             while (!waiters.isEmpty() && waiters.firstEntry().getValue().isDone()) {
                 waiters.pollFirstEntry();
             }
-            return waiters.computeIfAbsent(sequence, same -> new CompletableFuture<Void>()
-                    .completeOnTimeout(null, WAIT_SECONDS, TimeUnit.SECONDS));
+            return waiters.computeIfAbsent(
+                    sequence,
+                    same -> new CompletableFuture<Void>().completeOnTimeout(null, WAIT_SECONDS, TimeUnit.SECONDS));
         }
     }
 }

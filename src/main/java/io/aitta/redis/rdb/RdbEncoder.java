@@ -83,8 +83,10 @@ public abstract class RdbEncoder {
             switch (encoding) {
                 case RdbJson.MODULE_VALUE -> elements.forEach(text -> RdbJson.write(out, text.get(0)));
                 case Rdb.ZSET ->
-                    out.each(elements, member -> out.string(member.get(0))
-                            .littleEndian(Double.doubleToLongBits(member.score()), Long.BYTES));
+                    out.each(
+                            elements,
+                            member -> out.string(member.get(0))
+                                    .littleEndian(Double.doubleToLongBits(member.score()), Long.BYTES));
                 default -> out.each(elements, item -> out.string(item.get(0)));
             }
         }

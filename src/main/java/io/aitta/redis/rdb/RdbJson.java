@@ -111,13 +111,12 @@ final class RdbJson {
         var numbers = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         out.writeStartArray();
         while (numbers.hasRemaining()) {
-            long bits =
-                    switch (size) {
-                        case 1 -> numbers.get();
-                        case 2 -> numbers.getShort();
-                        case 4 -> numbers.getInt();
-                        default -> numbers.getLong();
-                    };
+            long bits = switch (size) {
+                case 1 -> numbers.get();
+                case 2 -> numbers.getShort();
+                case 4 -> numbers.getInt();
+                default -> numbers.getLong();
+            };
             if (!isFloat) {
                 writeInteger(bits, size, (tag & 8) != 0, out);
             } else if (size == Double.BYTES) {

@@ -187,17 +187,21 @@ final class StreamEncoder extends RdbEncoder {
         out.each(groups.values(), group -> writeGroup(out, group));
         if (version == RdbVersion.REDIS_8_8) {
             out.length(idempotency.number(1)).length(idempotency.number(2));
-            out.each(producers.entrySet(), producer -> out.string(producer.getKey())
-                    .each(producer.getValue(), id -> writeId(out.string(id.get(3)), id.text(1))));
+            out.each(
+                    producers.entrySet(),
+                    producer -> out.string(producer.getKey())
+                            .each(producer.getValue(), id -> writeId(out.string(id.get(3)), id.text(1))));
             out.length(idempotency.number(3)).length(idempotency.number(4));
         }
     }
 
     private void writeGroup(RdbOutput out, Group group) {
         writeId(out.string(group.header.get(1)), group.header.text(2)).length(group.header.number(3));
-        out.each(group.deliveries, sent -> out.raw(sent.get(0))
-                .littleEndian(sent.number(1), Long.BYTES)
-                .length(sent.number(2)));
+        out.each(
+                group.deliveries,
+                sent -> out.raw(sent.get(0))
+                        .littleEndian(sent.number(1), Long.BYTES)
+                        .length(sent.number(2)));
         out.each(group.consumers.values(), consumer -> {
             out.string(consumer.header.get(2)).littleEndian(consumer.header.number(3), Long.BYTES);
             if (version != RdbVersion.REDIS_7) {

@@ -83,9 +83,7 @@ public final class ScriptRegistry {
      * source. It also has the total size in the field {@code bytes}, and a queue of the SHA-1s in the fields numbered
      * {@code head + 1} to {@code tail}.
      */
-    private static final Script STORE = Scripts.of(
-                    ByteString.copyFromUtf8(
-                            """
+    private static final Script STORE = Scripts.of(ByteString.copyFromUtf8("""
             local hash, sha, source, capacity, overhead = KEYS[1], ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
             local function add(field, amount) return redis.call('hincrby', hash, field, amount) end
             if redis.call('hexists', hash, sha) == 1 then return end
@@ -97,8 +95,7 @@ public final class ScriptRegistry {
               bytes = add('bytes', -redis.call('hstrlen', hash, oldest) - overhead)
               redis.call('hdel', hash, head, oldest)
             end
-            """))
-            .toBuilder()
+            """)).toBuilder()
             .setCallerMayWrite(true)
             .build();
 
@@ -115,9 +112,7 @@ public final class ScriptRegistry {
      * Reads the page after a cursor. It returns the name of the first hash that has further scripts, the queue position
      * of the last script in the page, and the scripts' sources.
      */
-    private static final Script LIST = Scripts.of(
-            ByteString.copyFromUtf8(
-                    """
+    private static final Script LIST = Scripts.of(ByteString.copyFromUtf8("""
             local position, from, capacity, overhead = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3]), ARGV[4]
             local hashes = redis.call('keys', 'scripts/*')
             table.sort(hashes)

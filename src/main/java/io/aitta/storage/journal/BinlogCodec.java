@@ -257,15 +257,13 @@ public final class BinlogCodec {
     public static List<Entry> decode(List<LogEntry> records) {
         var entries = new ArrayList<Entry>(records.size());
         for (var record : records) {
-            Command command =
-                    switch (record.getCommandCase()) {
-                        case DATA -> new Command.Data(record.getData().toByteArray());
-                        case MEMBERSHIP -> new Command.ChangeMembership(decode(record.getMembership()));
-                        case NOOP -> Command.NOOP;
-                        case COMMAND_NOT_SET ->
-                            throw new JournalFormatException(
-                                    "log entry " + record.getIndex() + " holds an unknown command");
-                    };
+            Command command = switch (record.getCommandCase()) {
+                case DATA -> new Command.Data(record.getData().toByteArray());
+                case MEMBERSHIP -> new Command.ChangeMembership(decode(record.getMembership()));
+                case NOOP -> Command.NOOP;
+                case COMMAND_NOT_SET ->
+                    throw new JournalFormatException("log entry " + record.getIndex() + " holds an unknown command");
+            };
             entries.add(new Entry(new LogIndex(record.getIndex()), new Term(record.getTerm()), command));
         }
         return entries;

@@ -45,15 +45,13 @@ final class PostgresDatabase implements SqlDatabase {
             + "; SET idle_in_transaction_session_timeout TO '" + TIMEOUT_SECONDS + "s'";
 
     /** PostgreSQL shows the two halves of an advisory lock's key in {@code classid} and {@code objid}. */
-    private static final String TERMINATE_HOLDERS =
-            """
+    private static final String TERMINATE_HOLDERS = """
             SELECT pg_terminate_backend(pid) FROM pg_locks
             WHERE locktype = 'advisory' AND objsubid = 1 AND ((classid::bigint << 32) | objid::bigint) = ?
               AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
             """;
 
-    private static final String COUNT_DURABLY =
-            """
+    private static final String COUNT_DURABLY = """
             UPDATE aitta_commits SET commits = ? + 1 WHERE writer = ? AND commits >= ?
             RETURNING set_config('synchronous_commit', 'on', true)
             """;

@@ -26,8 +26,7 @@ final class SqlTables {
 
     private static final int ROWS_AT_ONCE = 256;
     /** H2 sorts by an index only if ORDER BY starts with the index's first column. */
-    private static final String RANGE =
-            """
+    private static final String RANGE = """
              FROM "event_journal" WHERE "persistence_id" = ? AND "sequence_number" BETWEEN ? AND ? AND NOT "deleted"
             ORDER BY "persistence_id", "sequence_number"
             """;
@@ -76,33 +75,22 @@ final class SqlTables {
     }
 
     static List<String> persistenceIds(Connection connection) throws SQLException {
-        return query(
-                connection,
-                """
+        return query(connection, """
                 SELECT DISTINCT "persistence_id" FROM "event_journal" UNION SELECT "persistence_id" FROM "snapshot"
-                """,
-                row -> row.getString(1));
+                """, row -> row.getString(1));
     }
 
     /** See {@link Binlogs#read}. */
     static List<EventRow> events(Connection connection, String id, long from, long to, long maxBytes)
             throws SQLException {
-        return query(
-                connection,
-                """
+        return query(connection, """
                 SELECT "sequence_number", "writer", "write_timestamp", "adapter_manifest", "event_ser_id",
                     "event_ser_manifest", "event_payload"
-                """
-                        + RANGE,
-                SqlTables::row,
-                id,
-                from,
-                lastWithin(connection, id, from, to, maxBytes));
+                """ + RANGE, SqlTables::row, id, from, lastWithin(connection, id, from, to, maxBytes));
     }
 
     static Optional<EventRow> newestSnapshot(Connection connection, String id) throws SQLException {
-        String sql =
-                """
+        String sql = """
                 SELECT "sequence_number", '', "created", '', "snapshot_ser_id", "snapshot_ser_manifest", "snapshot_payload"
                 FROM "snapshot" WHERE "persistence_id" = ? ORDER BY "sequence_number" DESC LIMIT 1
                 """;

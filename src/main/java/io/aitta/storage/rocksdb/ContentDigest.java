@@ -46,15 +46,14 @@ public final class ContentDigest {
     }
 
     void add(byte[] key, byte[] row) {
-        var kind =
-                switch (RowLayout.typeOf(key)) {
-                    case RowLayout.VALUE, RowLayout.FIELD, RowLayout.ORDERED, RowLayout.INDEXES -> values;
-                    case RowLayout.SESSION, RowLayout.REQUEST -> sessions;
-                    case RowLayout.EXPIRY -> expiry;
-                    default ->
-                        throw new StoreException("a row of the store is of type " + RowLayout.typeOf(key)
-                                + ", which is unknown: it is corrupt, or of a newer release");
-                };
+        var kind = switch (RowLayout.typeOf(key)) {
+            case RowLayout.VALUE, RowLayout.FIELD, RowLayout.ORDERED, RowLayout.INDEXES -> values;
+            case RowLayout.SESSION, RowLayout.REQUEST -> sessions;
+            case RowLayout.EXPIRY -> expiry;
+            default ->
+                throw new StoreException("a row of the store is of type " + RowLayout.typeOf(key)
+                        + ", which is unknown: it is corrupt, or of a newer release");
+        };
         update(kind, key.length);
         kind.update(key);
         update(kind, row.length);

@@ -275,17 +275,16 @@ public final class OfflineStore {
     private void data(Counts replica, byte[] key, byte[] row) throws RocksDBException {
         byte kind = RowLayout.typeOf(key);
         var rest = RowLayout.keyIn(key);
-        String where =
-                switch (kind) {
-                    case RowLayout.VALUE -> "the value of key " + quoted(rest);
-                    case RowLayout.FIELD -> "the field " + quoted(rest);
-                    case RowLayout.SESSION -> "the session row " + quoted(rest);
-                    case RowLayout.REQUEST -> "the outcome of a request id";
-                    case RowLayout.EXPIRY -> "an entry of the expiry index";
-                    case RowLayout.ORDERED -> "the ordered index's copy of key " + quoted(rest);
-                    case RowLayout.INDEXES -> "the search index row " + quoted(rest);
-                    default -> name(key);
-                };
+        String where = switch (kind) {
+            case RowLayout.VALUE -> "the value of key " + quoted(rest);
+            case RowLayout.FIELD -> "the field " + quoted(rest);
+            case RowLayout.SESSION -> "the session row " + quoted(rest);
+            case RowLayout.REQUEST -> "the outcome of a request id";
+            case RowLayout.EXPIRY -> "an entry of the expiry index";
+            case RowLayout.ORDERED -> "the ordered index's copy of key " + quoted(rest);
+            case RowLayout.INDEXES -> "the search index row " + quoted(rest);
+            default -> name(key);
+        };
         try {
             switch (kind) {
                 case RowLayout.VALUE -> value(replica, where, rest, StoredValue.parseFrom(row));

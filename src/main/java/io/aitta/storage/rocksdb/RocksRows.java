@@ -55,8 +55,10 @@ final class RocksRows implements RowReader {
 
     @Override
     public byte @Nullable [] get(byte[] key) {
-        return engine.guard().call("read a row", () -> getAll(List.of(key), readsOnlyCaches())
-                .get(0));
+        return engine.guard()
+                .call(
+                        "read a row",
+                        () -> getAll(List.of(key), readsOnlyCaches()).get(0));
     }
 
     /**

@@ -41,7 +41,8 @@ final class RowVersions {
     private static final int VISITS_TO_SORT_ALL = 32;
 
     /** @param older the version with the next lower sequence number; null if there is none */
-    private record Version(int sequence, byte[] content, @Nullable Version older) {}
+    private record Version(
+            int sequence, byte[] content, @Nullable Version older) {}
 
     /** A row with its versions, and also its key in the hash table. It is comparable for the reason of {@link RowCache.Key}. */
     static final class Row implements Comparable<Row> {

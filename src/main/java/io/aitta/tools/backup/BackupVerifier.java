@@ -108,8 +108,9 @@ public final class BackupVerifier {
 
     /** Verifies the log. Its size is not known in advance, so the reported total grows as the log is read. */
     private void verifyLog(Catalog catalog) throws IOException {
-        catalog.tableCopies().forEach(copy -> copy.log()
-                .ifPresent(span -> copiesByStart.put(span.start().batch(), copy)));
+        catalog.tableCopies()
+                .forEach(copy -> copy.log()
+                        .ifPresent(span -> copiesByStart.put(span.start().batch(), copy)));
         var unseen = new ArrayList<>(catalog.increments());
         readLog(
                 catalog,
@@ -159,7 +160,8 @@ public final class BackupVerifier {
                                 == batch.header().sequence());
         if (!forkChecks.isEmpty()) {
             batch.forEach(
-                    Manifest.Scope.CLUSTER, (stream, changes) -> Optional.ofNullable(forkChecks.get(stream.table()))
+                    Manifest.Scope.CLUSTER,
+                    (stream, changes) -> Optional.ofNullable(forkChecks.get(stream.table()))
                             .ifPresent(check -> check.see(stream, changes)));
             forkChecks
                     .entrySet()

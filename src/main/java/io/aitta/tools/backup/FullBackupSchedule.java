@@ -270,9 +270,10 @@ final class FullBackupSchedule {
         if (backups.isEmpty()) {
             return;
         }
-        var oldest = options.retention().flatMap(retention -> backups.stream()
-                .filter(backup -> ageOf(backup, newest).compareTo(retention.plus(AGE_MARGIN)) >= 0)
-                .reduce((older, newer) -> newer));
+        var oldest = options.retention()
+                .flatMap(retention -> backups.stream()
+                        .filter(backup -> ageOf(backup, newest).compareTo(retention.plus(AGE_MARGIN)) >= 0)
+                        .reduce((older, newer) -> newer));
         Retention.deleteBefore(
                 repository,
                 catalog,

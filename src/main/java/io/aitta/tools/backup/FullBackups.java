@@ -124,9 +124,10 @@ record FullBackups(BackupRepository repository, BackupSource source, Scope scope
                 && begun.clusterId().equals(topology.getClusterId())
                 && begun.logStart().isPresent()
                 && gaps.stream().allMatch(gap -> gap.precedes(begun.logStart(), begun.startedMillis()))
-                && begun.tables().stream().allMatch(wanted -> topology.getTablesList().stream()
-                        .anyMatch(table ->
-                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch()
+                && begun.tables().stream()
+                        .allMatch(wanted -> topology.getTablesList().stream()
+                                .anyMatch(table -> table.getName().equals(wanted.name())
+                                                && table.getCreatedEpoch() == wanted.epoch()
                                         || PartitionBackup.succeeds(table, wanted.name(), wanted.epoch()))));
     }
 }

@@ -92,8 +92,9 @@ public final class LogChain {
             var table = tables.get(stream.table());
             if (table != null) {
                 table.positions().put(stream.partition(), stream.end());
-                stream.splits().forEach((child, index) -> table.positions()
-                        .put(child, stream.end().ofChild(index)));
+                stream.splits()
+                        .forEach((child, index) ->
+                                table.positions().put(child, stream.end().ofChild(index)));
             }
         }
         newest = Optional.of(header);

@@ -195,8 +195,9 @@ public final class LogSearch {
     }
 
     private void findDroppedTables(Header header, List<LoggedTable> next) {
-        var epochs = next.stream().collect(Collectors.toMap(LoggedTable::name, table -> table.definition()
-                .epoch()));
+        var epochs = next.stream()
+                .collect(Collectors.toMap(
+                        LoggedTable::name, table -> table.definition().epoch()));
         for (LoggedTable table : tables) {
             long millis = previous.completeUntil(table.name()) + 1;
             boolean isDropped =
@@ -234,14 +235,13 @@ public final class LogSearch {
             return new Finding(
                     millis, table, isAll ? Kind.FLUSH : Kind.DELETE_RANGE, change.getKey(), change.getTo(), 0);
         }
-        var kind =
-                switch (change.getKind()) {
-                    case KIND_SET -> Kind.SET;
-                    case KIND_DELETE -> Kind.DELETE;
-                    case KIND_EXPIRED -> Kind.EXPIRED;
-                    case KIND_EXPIRY_CHANGED -> Kind.EXPIRY_CHANGED;
-                    default -> Kind.ELEMENTS_CHANGED;
-                };
+        var kind = switch (change.getKind()) {
+            case KIND_SET -> Kind.SET;
+            case KIND_DELETE -> Kind.DELETE;
+            case KIND_EXPIRED -> Kind.EXPIRED;
+            case KIND_EXPIRY_CHANGED -> Kind.EXPIRY_CHANGED;
+            default -> Kind.ELEMENTS_CHANGED;
+        };
         return withoutRange(millis, table, kind, 0);
     }
 

@@ -80,9 +80,9 @@ public record RestorableRanges(
                     .forEach(switched -> holeOf(switched, period, copies).ifPresent(hole -> holes.put(switched, hole)));
             backups.stream()
                     .filter(backup -> head.startOf(backup) >= head.listing().first())
-                    .flatMap(
-                            backup -> rangeOf(backup, period, gaps, wanted).stream()
-                                    .flatMap(range -> without(
+                    .flatMap(backup -> rangeOf(backup, period, gaps, wanted).stream()
+                            .flatMap(range ->
+                                    without(
                                             range,
                                             Maps.filterKeys(holes, switched -> !switched.precedes(backup))
                                                     .values())

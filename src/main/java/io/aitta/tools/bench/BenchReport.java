@@ -58,7 +58,12 @@ public record BenchReport(
      * @param errors the number of errors in this phase
      */
     public record IntervalReport(
-            Phase phase, double seconds, long done, double perSecond, @Nullable Latencies latencies, long errors) {}
+            Phase phase,
+            double seconds,
+            long done,
+            double perSecond,
+            @Nullable Latencies latencies,
+            long errors) {}
 
     public enum Phase {
         LOAD,

@@ -77,21 +77,19 @@ final class Operations {
         Kind kind = plan.workload().kind(random.nextInt(100));
         long number = kind == Kind.INSERT ? keys.begin() : keys.choose(random);
         ByteString key = Payloads.key(number);
-        CompletionStage<String> outcome =
-                switch (kind) {
-                    case READ ->
-                        (plan.multi() ? reads.add(key).thenApply(Operations::found) : store.get(key))
-                                .thenApply(found -> checkValue(number, found.orElse(null), due));
-                    case UPDATE, INSERT -> {
-                        ByteString value = payloads.value(number, random.nextLong());
-                        yield plan.multi()
-                                ? writes.add(Map.entry(key, value)).thenApply(Operations::error)
-                                : store.set(key, value).thenApply(done -> null);
-                    }
-                    case SCAN ->
-                        store.scan(key, random.nextInt(1, LONGEST_SCAN + 1)).thenApply(entries -> null);
-                    case READ_MODIFY_WRITE -> readModifyWrite(number, key, due, TRIES_OF_READ_MODIFY_WRITE);
-                };
+        CompletionStage<String> outcome = switch (kind) {
+            case READ ->
+                (plan.multi() ? reads.add(key).thenApply(Operations::found) : store.get(key))
+                        .thenApply(found -> checkValue(number, found.orElse(null), due));
+            case UPDATE, INSERT -> {
+                ByteString value = payloads.value(number, random.nextLong());
+                yield plan.multi()
+                        ? writes.add(Map.entry(key, value)).thenApply(Operations::error)
+                        : store.set(key, value).thenApply(done -> null);
+            }
+            case SCAN -> store.scan(key, random.nextInt(1, LONGEST_SCAN + 1)).thenApply(entries -> null);
+            case READ_MODIFY_WRITE -> readModifyWrite(number, key, due, TRIES_OF_READ_MODIFY_WRITE);
+        };
         outcome.whenComplete((problem, failure) -> {
             String error = failure == null ? problem : reason(failure);
             count(kind, due, error);

@@ -276,13 +276,12 @@ final class Cli implements AutoCloseable {
             return status;
         }
         if (e instanceof AittaException failure) {
-            String hint =
-                    switch (failure.reason()) {
-                        case UNREACHABLE ->
-                            "; start it, or give other nodes with --endpoints; 'aitta quickstart' starts a cluster to try out";
-                        case NO_TOKEN -> "; give your token file with --token-file";
-                        default -> "";
-                    };
+            String hint = switch (failure.reason()) {
+                case UNREACHABLE ->
+                    "; start it, or give other nodes with --endpoints; 'aitta quickstart' starts a cluster to try out";
+                case NO_TOKEN -> "; give your token file with --token-file";
+                default -> "";
+            };
             return fail(command, ExitStatus.of(failure), CommandException.describe(failure) + hint);
         }
         if (e instanceof TypeConversionException || e instanceof ConfigException) {

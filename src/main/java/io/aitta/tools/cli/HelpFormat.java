@@ -117,12 +117,11 @@ final class HelpFormat {
         if (field.isMapField()) {
             return field.getName() + ":{..}";
         }
-        String type =
-                switch (field.getJavaType()) {
-                    case MESSAGE -> field.getMessageType().getName();
-                    case ENUM -> field.getEnumType().getName();
-                    default -> field.isRepeated() ? ".." : "";
-                };
+        String type = switch (field.getJavaType()) {
+            case MESSAGE -> field.getMessageType().getName();
+            case ENUM -> field.getEnumType().getName();
+            default -> field.isRepeated() ? ".." : "";
+        };
         return field.getName() + (type.isEmpty() ? "" : field.isRepeated() ? ":[" + type + "]" : ":" + type);
     }
 

@@ -76,8 +76,8 @@ final class Subcommands {
      */
     static void addTo(CommandLine root, boolean prompt, String... words) {
         var available = new LinkedHashMap<String, Supplier<Object>>();
-        GROUPS.forEach(
-                group -> group.commands().forEach(command -> available.put(nameOf(command), () -> modelOf(command))));
+        GROUPS.forEach(group ->
+                group.commands().forEach(command -> available.put(nameOf(command), () -> modelOf(command))));
         ALIASES.forEach(alias -> available.put(alias.name(), alias::commandLine));
         available.keySet().removeAll(prompt ? NOT_AT_A_PROMPT : ONLY_AT_A_PROMPT);
         var operands = afterGlobalOptions(root.getCommandSpec(), words);

@@ -41,9 +41,13 @@ public final class Inspection {
             for (var replica : binlog.replicas()) {
                 if (matches(wanted, BinlogInspection.partitionId(replica))) {
                     var applyState = BinlogInspection.partitionId(replica).map(applyStates::get);
-                    reports.add(BinlogInspection.of(binlog, replica, applyState, (row, event) -> EntryDump.of(
-                                    BinlogInspection.partition(replica), row.sequenceNumber(), event)
-                            .forEach(entries)));
+                    reports.add(BinlogInspection.of(
+                            binlog,
+                            replica,
+                            applyState,
+                            (row, event) -> EntryDump.of(
+                                            BinlogInspection.partition(replica), row.sequenceNumber(), event)
+                                    .forEach(entries)));
                 }
             }
         } catch (JournalException corrupt) {

@@ -102,14 +102,13 @@ final class JsonReader implements RecordReader {
         var fields = new LinkedHashMap<String, Field>();
         while (json.nextToken() == JsonToken.FIELD_NAME) {
             String name = json.currentName();
-            Field field =
-                    switch (json.nextToken()) {
-                        case VALUE_STRING -> new Field(Kind.STRING, json.getText());
-                        case VALUE_NULL -> new Field(Kind.NULL, json.getText());
-                        case START_ARRAY -> new Field(Kind.ARRAY, copyOf(json));
-                        case START_OBJECT -> new Field(Kind.OBJECT, copyOf(json));
-                        default -> new Field(Kind.LITERAL, json.getText());
-                    };
+            Field field = switch (json.nextToken()) {
+                case VALUE_STRING -> new Field(Kind.STRING, json.getText());
+                case VALUE_NULL -> new Field(Kind.NULL, json.getText());
+                case START_ARRAY -> new Field(Kind.ARRAY, copyOf(json));
+                case START_OBJECT -> new Field(Kind.OBJECT, copyOf(json));
+                default -> new Field(Kind.LITERAL, json.getText());
+            };
             fields.put(name, field);
         }
         return fields;

@@ -37,7 +37,8 @@ public final class PartitionStream implements AutoCloseable {
     private static final int WINDOW = 8;
 
     /** Either a record or the end of the stream; exactly one field is non-null. */
-    private record Arrival(@Nullable Received record, @Nullable AittaException end) {}
+    private record Arrival(
+            @Nullable Received record, @Nullable AittaException end) {}
 
     private record Received(BackupRecord message, ByteString encoded) {}
 

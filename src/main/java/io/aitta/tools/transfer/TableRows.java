@@ -162,10 +162,11 @@ public record TableRows(
     /** Reads a large string in pages. */
     public static void readParts(
             Function<List<ByteString>, RedisReply> commands, ByteString key, int length, Consumer<Element> out) {
-        StringParts.read(length, (offset, count) -> commands.apply(
-                                Element.of("GETRANGE", key, offset, offset + count - 1)
+        StringParts.read(
+                        length,
+                        (offset, count) -> commands.apply(Element.of("GETRANGE", key, offset, offset + count - 1)
                                         .items())
-                        .getText())
+                                .getText())
                 .forEach(out);
     }
 

@@ -144,8 +144,9 @@ public final class Planner {
     private static void planMoves(List<TablePlan> tables, PlanNodes nodes, NodeCosts costs) {
         double[] excess = new double[nodes.count()];
         if (tables.stream().anyMatch(TablePlan::isBalancing)) {
-            tables.stream().filter(table -> !table.table().isMeta()).forEach(table -> table.shares()
-                    .addExcess(excess));
+            tables.stream()
+                    .filter(table -> !table.table().isMeta())
+                    .forEach(table -> table.shares().addExcess(excess));
         }
         tables.forEach(table -> table.planMoves(costs, excess));
         if (tables.stream().allMatch(TablePlan::isQuiet)) {

@@ -143,8 +143,9 @@ public final class IncomingCalls {
         // larger cluster, it may come from a node that has just joined.
         return isAlone()
                 && known.node(call.caller()).isEmpty()
-                && known.removed().stream().noneMatch(removed -> removed.getNode()
-                        .equals(call.caller().value()));
+                && known.removed().stream()
+                        .noneMatch(removed ->
+                                removed.getNode().equals(call.caller().value()));
     }
 
     private String clusterId() {

@@ -52,14 +52,17 @@ public final class CostHistory {
     Costs update(Topology topology, ClusterUsage usage, long now) {
         usage.nodes().forEach((id, node) -> nodes.put(id, new Costs.Capacity(node.capacityBytes(), node.cores())));
         nodes.keySet().removeIf(id -> topology.node(id).isEmpty());
-        usage.partitions().forEach((id, partition) -> partition.load().ifPresent(load -> {
-            long bytes = Math.max(partition.bytes(), usage.disks().bytesOf(id));
-            var cost = new Costs.Cost(bytes, load.primaryCores(), load.secondaryCores());
-            partitions.put(id, new MeasuredPartition(partition.slots(), cost));
-        }));
-        partitions.entrySet().removeIf(entry -> topology.partition(entry.getKey())
-                .filter(partition -> partition.slots().equals(entry.getValue().slots))
-                .isEmpty());
+        usage.partitions()
+                .forEach((id, partition) -> partition.load().ifPresent(load -> {
+                    long bytes = Math.max(partition.bytes(), usage.disks().bytesOf(id));
+                    var cost = new Costs.Cost(bytes, load.primaryCores(), load.secondaryCores());
+                    partitions.put(id, new MeasuredPartition(partition.slots(), cost));
+                }));
+        partitions
+                .entrySet()
+                .removeIf(entry -> topology.partition(entry.getKey())
+                        .filter(partition -> partition.slots().equals(entry.getValue().slots))
+                        .isEmpty());
         updateRests(topology, now);
 
         var costs = new HashMap<PartitionId, Costs.Cost>();

@@ -149,8 +149,9 @@ final class MoveBacklog {
      * databases 1 to 15 follow. Empty if none of these databases has a table.
      */
     private static List<NodeId> followed(Topology topology) {
-        if (NumberedDatabases.TABLES.stream().skip(1).allMatch(table -> topology.partition(table, 0)
-                .isEmpty())) {
+        if (NumberedDatabases.TABLES.stream()
+                .skip(1)
+                .allMatch(table -> topology.partition(table, 0).isEmpty())) {
             return List.of();
         }
         return topology.partition(NumberedDatabases.FIRST, 0).stream()

@@ -245,13 +245,15 @@ public final class SplitPolicy {
      * partition has no such bucket.
      */
     public static Optional<String> hotBucket(PartitionUsage partition, ClusterUsage usage) {
-        return partition.load().flatMap(load -> load.hot()
-                .filter(hot -> load.primaryCores() * hot.percent() / 100
-                        >= usage.nodes().values().stream()
-                                        .mapToDouble(NodeUsage::cores)
-                                        .reduce(1, Math::min)
-                                / 2)
-                .map(HotBucket::warning));
+        return partition
+                .load()
+                .flatMap(load -> load.hot()
+                        .filter(hot -> load.primaryCores() * hot.percent() / 100
+                                >= usage.nodes().values().stream()
+                                                .mapToDouble(NodeUsage::cores)
+                                                .reduce(1, Math::min)
+                                        / 2)
+                        .map(HotBucket::warning));
     }
 
     /**

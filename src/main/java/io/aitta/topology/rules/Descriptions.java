@@ -47,12 +47,11 @@ final class Descriptions {
     }
 
     static String ended(MoveEnd end) {
-        String how =
-                switch (end.outcome()) {
-                    case DONE -> "is done";
-                    case CANCELLED -> "was cancelled";
-                    case FAILED -> "failed";
-                };
+        String how = switch (end.outcome()) {
+            case DONE -> "is done";
+            case CANCELLED -> "was cancelled";
+            case FAILED -> "failed";
+        };
         return "migration " + end.id() + " " + how + (end.message().isEmpty() ? "" : ": " + end.message());
     }
 

@@ -207,12 +207,16 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
 
     private static Map<PartitionId, Source> bestReplicas(Survivors survivors) {
         var best = new HashMap<PartitionId, Source>();
-        survivors.ends().values().forEach(ends -> ends.keySet()
-                .forEach(partition -> best.computeIfAbsent(partition, id -> {
-                    NodeId node = holders(id, survivors).get(0);
-                    ReplicaEnd end = requireNonNull(survivors.endsOn(node).get(id));
-                    return new Source(id, node, end, hasMajority(id, end.membership(), survivors));
-                })));
+        survivors
+                .ends()
+                .values()
+                .forEach(ends -> ends.keySet()
+                        .forEach(partition -> best.computeIfAbsent(partition, id -> {
+                            NodeId node = holders(id, survivors).get(0);
+                            ReplicaEnd end =
+                                    requireNonNull(survivors.endsOn(node).get(id));
+                            return new Source(id, node, end, hasMajority(id, end.membership(), survivors));
+                        })));
         return best;
     }
 

@@ -162,10 +162,11 @@ public final class RegionRules {
         if (!table.primaryZones().isEmpty()) {
             text.append("; its primaries in ").append(String.join(", ", table.primaryZones()));
         }
-        table.learners().forEach((zone, count) -> text.append("; ")
-                .append(Descriptions.count(count, "learner"))
-                .append(" in ")
-                .append(zone));
+        table.learners()
+                .forEach((zone, count) -> text.append("; ")
+                        .append(Descriptions.count(count, "learner"))
+                        .append(" in ")
+                        .append(zone));
         return text.toString();
     }
 

@@ -78,19 +78,21 @@ class CheckServiceTest {
     }
 
     private void vitals(String node, long epoch, long clockAheadMillis, long freeBytes) {
-        nodes.report(new NodeId(node), report -> report.getVitalsBuilder()
-                .setNode(node)
-                .setResponded(true)
-                .setEpoch(epoch)
-                .setClockAheadMillis(clockAheadMillis)
-                .setClockUncertaintyMillis(10)
-                .clearDisks()
-                .addDisksBuilder()
-                .setPath("/data")
-                .setFreeBytes(freeBytes)
-                .setTotalBytes(100 * GIB)
-                .setReserveBytes(GIB / 2)
-                .setFull(freeBytes <= GIB / 2));
+        nodes.report(
+                new NodeId(node),
+                report -> report.getVitalsBuilder()
+                        .setNode(node)
+                        .setResponded(true)
+                        .setEpoch(epoch)
+                        .setClockAheadMillis(clockAheadMillis)
+                        .setClockUncertaintyMillis(10)
+                        .clearDisks()
+                        .addDisksBuilder()
+                        .setPath("/data")
+                        .setFreeBytes(freeBytes)
+                        .setTotalBytes(100 * GIB)
+                        .setReserveBytes(GIB / 2)
+                        .setFull(freeBytes <= GIB / 2));
     }
 
     private static ReplicaReport replica(Role role, long last) {
@@ -186,9 +188,11 @@ class CheckServiceTest {
         var usage =
                 PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
         usage.getLoadBuilder().setHotBucket(7).setHotPercent(80);
-        nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
-                .setIdleCore(true)
-                .putPrimaries(partition.id().encoded(), usage.build()));
+        nodes.report(
+                partition.preferredPrimary(),
+                report -> report.getUsageBuilder()
+                        .setIdleCore(true)
+                        .putPrimaries(partition.id().encoded(), usage.build()));
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its load in bucket 7")
                 .contains("aitta top");
@@ -242,20 +246,25 @@ class CheckServiceTest {
         assertThat(finding.getMessage()).contains("users/0", "would cut committed 5", "stop node n002", "an empty one");
 
         instead(0, "n003", broken);
-        assertThat(beforeRestart()).hasSize(2).allSatisfy(message -> assertThat(message)
-                .contains("Keep its data directory", "stop n001 until the partition has another primary"));
+        assertThat(beforeRestart())
+                .hasSize(2)
+                .allSatisfy(message -> assertThat(message)
+                        .contains("Keep its data directory", "stop n001 until the partition has another primary"));
 
         var following = broken.toBuilder().setLastTerm(broken.getState().getTerm());
         instead(0, "n003", following.build());
-        assertThat(beforeRestart()).hasSize(2).allSatisfy(message -> assertThat(message)
-                .contains("restart node")
-                .doesNotContain("stop n"));
+        assertThat(beforeRestart())
+                .hasSize(2)
+                .allSatisfy(
+                        message -> assertThat(message).contains("restart node").doesNotContain("stop n"));
     }
 
     @Test
     void aPartitionThatIsLateInRemovingExpiredKeysIsReported() {
-        nodes.report(new NodeId("n002"), report -> report.putExpiryLagMillis("users@1/1", 95_000)
-                .putExpiryLagMillis("users@1/2", PartitionChecks.MAX_EXPIRY_LAG_MILLIS));
+        nodes.report(
+                new NodeId("n002"),
+                report -> report.putExpiryLagMillis("users@1/1", 95_000)
+                        .putExpiryLagMillis("users@1/2", PartitionChecks.MAX_EXPIRY_LAG_MILLIS));
         var finding = onlyFinding();
         assertThat(finding.getKind()).isEqualTo(CheckKind.CHECK_KIND_EXPIRY);
         assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
@@ -269,8 +278,9 @@ class CheckServiceTest {
                 .addCoordinator(users, NODES.stream().map(NodeId::new).toList())
                 .preview();
         view = TestViews.of(topology);
-        nodes.report(new NodeId("n001"), report -> report.putLockedMillis("users@1/0", 7_000)
-                .putLockedMillis("users@1/1", 1_000));
+        nodes.report(
+                new NodeId("n001"),
+                report -> report.putLockedMillis("users@1/0", 7_000).putLockedMillis("users@1/1", 1_000));
         nodes.with("n003", NodeState.DOWN);
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
                 .filteredOn(finding -> finding.getKind() == CheckKind.CHECK_KIND_LOCK)
@@ -377,9 +387,11 @@ class CheckServiceTest {
 
     private void reportMinutesAgo(int reported, int shipped, int removed) {
         long now = System.currentTimeMillis();
-        nodes.report(new NodeId("n001"), report -> report.getBackupBuilder()
-                .setReportedMillis(now - reported * 60_000L)
-                .setShippedMillis(now - shipped * 60_000L));
+        nodes.report(
+                new NodeId("n001"),
+                report -> report.getBackupBuilder()
+                        .setReportedMillis(now - reported * 60_000L)
+                        .setShippedMillis(now - shipped * 60_000L));
         nodes.report(
                 new NodeId("n002"), report -> report.getRetentionBuilder().setRemovedMillis(now - removed * 60_000L));
     }
@@ -656,10 +668,12 @@ class CheckServiceTest {
         nodes.report(
                 new NodeId("n001"),
                 report -> report.getSecurityBuilder().addChainKeys(1).addTrustedKeys(1));
-        nodes.report(new NodeId("n002"), report -> report.getSecurityBuilder()
-                .addChainKeys(2)
-                .addTrustedKeys(1)
-                .addTrustedKeys(2));
+        nodes.report(
+                new NodeId("n002"),
+                report -> report.getSecurityBuilder()
+                        .addChainKeys(2)
+                        .addTrustedKeys(1)
+                        .addTrustedKeys(2));
         assertThat(onlyFinding().getMessage())
                 .startsWith("node n002 has a certificate whose authority is not trusted by n001, so");
         assertThat(beforeRestart()).hasSize(1);
@@ -670,10 +684,12 @@ class CheckServiceTest {
 
     @Test
     void aReaderThatIsAboutToLoseItsBinlogPositionIsReportedAsAdvice() {
-        nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder()
-                .setBudgetBytes(10 * GIB)
-                .setNeededBytes(7 * GIB)
-                .setSlowestReader("the next incremental backup (partition users/0)"));
+        nodes.report(
+                new NodeId("n002"),
+                report -> report.getRetentionBuilder()
+                        .setBudgetBytes(10 * GIB)
+                        .setNeededBytes(7 * GIB)
+                        .setSlowestReader("the next incremental backup (partition users/0)"));
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
 
         nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder().setNeededBytes(9 * GIB));
@@ -688,14 +704,16 @@ class CheckServiceTest {
     @Test
     void aReplicaThatSlowsWritesOrCannotCatchUpIsExplained() {
         var primary = new NodeId("n002");
-        nodes.report(primary, report -> report.getRetentionBuilder()
-                .setBudgetBytes(20 * GIB)
-                .addCatchUpsBuilder()
-                .setPartition(new PartitionId("users", 1, 0).encoded())
-                .setNode("n003")
-                .setDemand(10 << 20)
-                .setReceiveRate(32 << 20)
-                .setTransferBytes(1_024 * GIB));
+        nodes.report(
+                primary,
+                report -> report.getRetentionBuilder()
+                        .setBudgetBytes(20 * GIB)
+                        .addCatchUpsBuilder()
+                        .setPartition(new PartitionId("users", 1, 0).encoded())
+                        .setNode("n003")
+                        .setDemand(10 << 20)
+                        .setReceiveRate(32 << 20)
+                        .setTransferBytes(1_024 * GIB));
         assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
         assertThat(onlyFinding().getMessage())
                 .startsWith("the replica of users/0 on node n003 cannot catch up")
@@ -779,11 +797,13 @@ class CheckServiceTest {
 
     @Test
     void aSmallDiskIsJudgedByItsOwnReserve() {
-        nodes.report(new NodeId("n003"), report -> report.getVitalsBuilder()
-                .getDisksBuilder(0)
-                .setFreeBytes(GIB / 4)
-                .setTotalBytes(GIB / 3)
-                .setReserveBytes(GIB / 16));
+        nodes.report(
+                new NodeId("n003"),
+                report -> report.getVitalsBuilder()
+                        .getDisksBuilder(0)
+                        .setFreeBytes(GIB / 4)
+                        .setTotalBytes(GIB / 3)
+                        .setReserveBytes(GIB / 16));
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
     }
 
@@ -862,9 +882,11 @@ class CheckServiceTest {
         TestViews.offer(
                 view,
                 view.current().toBuilder()
-                        .update(id, partition -> partition
-                                .withDemoted(new NodeId("n003"))
-                                .withReplicasWanted(2))
+                        .update(
+                                id,
+                                partition -> partition
+                                        .withDemoted(new NodeId("n003"))
+                                        .withReplicasWanted(2))
                         .build());
         instead(0, "n002", replica(Role.ROLE_SECONDARY, 5_000));
         instead(0, "n003", replica(Role.ROLE_LEARNER, 100));
@@ -916,8 +938,9 @@ class CheckServiceTest {
                 view.current().toBuilder()
                         .put(returned.orElseThrow().withZone("default"))
                         .build());
-        assertThat(beforeRestart()).anySatisfy(finding -> assertThat(finding)
-                .contains("east has no replica of 3 partitions", "Node n004 is in zone 'default'"));
+        assertThat(beforeRestart())
+                .anySatisfy(finding -> assertThat(finding)
+                        .contains("east has no replica of 3 partitions", "Node n004 is in zone 'default'"));
     }
 
     @Test

@@ -66,8 +66,9 @@ class TopologyServiceTest {
         assertThat(diff.getChanges().getBaseEpoch()).isEqualTo(1);
         assertThat(diff.getChanges().getEpoch()).isEqualTo(3);
         assertThat(diff.getChanges().getBalancingPaused()).isTrue();
-        assertThat(diff.getChanges().getNodesList()).singleElement().satisfies(node -> assertThat(node.getWeight())
-                .isEqualTo(9));
+        assertThat(diff.getChanges().getNodesList())
+                .singleElement()
+                .satisfies(node -> assertThat(node.getWeight()).isEqualTo(9));
         assertThat(diff.getHistoryList()).hasSize(2);
         assertThat(diff.getHistory(0).getEpoch()).isEqualTo(2);
         assertThat(diff.getHistory(0).getChangesList())

@@ -243,8 +243,9 @@ class GrantMatrixTest {
                         .keys())
                 .isEqualTo(1);
         for (String method : List.of("Scan", "ScanPage", "Count", "Watch", "BrowseKeys")) {
-            assertThat(send(twoPrefixes, method, of)).allSatisfy(reply -> assertThat(reply.text())
-                    .contains("lacks the grant 'read-only:" + table + "'", "one of [cart:, view:]"));
+            assertThat(send(twoPrefixes, method, of))
+                    .allSatisfy(reply -> assertThat(reply.text())
+                            .contains("lacks the grant 'read-only:" + table + "'", "one of [cart:, view:]"));
         }
         for (String range : List.of("prefix: 'cart'", "tag: 't'", "start: 'cart:' end: 'cart<'", "start: 'cart:'")) {
             assertThat(send(cart, "DeleteRange", of + "range {" + range + "}")).allMatch(Reply::isDenied);

@@ -452,9 +452,10 @@ class GrpcAuthorizerTest {
                 .filter(event -> event.getLoggerName().equals(AuditLog.LOGGER))
                 .map(ILoggingEvent::getFormattedMessage)
                 .toList();
-        assertThat(audited).anySatisfy(line -> assertThat(line)
-                .startsWith("requested: who=owner from=127.0.0.1:")
-                .contains("action=\"grpc Admin/DropTable\"", "outcome=", "name: 'default'"));
+        assertThat(audited)
+                .anySatisfy(line -> assertThat(line)
+                        .startsWith("requested: who=owner from=127.0.0.1:")
+                        .contains("action=\"grpc Admin/DropTable\"", "outcome=", "name: 'default'"));
         assertThat(List.copyOf(LOGGED.list)).allSatisfy(event -> {
             assertThat(event.getFormattedMessage()).doesNotContain(TOKENS);
             assertThat(event.getFormattedMessage()).doesNotContain("secret-key", "secret-value");

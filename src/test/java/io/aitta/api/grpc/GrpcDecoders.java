@@ -95,7 +95,9 @@ public final class GrpcDecoders {
         var frame = org.apache.pekko.util.ByteString.fromArray(block.getBytes(ISO_8859_1))
                 .take(16 << 10);
         meter.check(
-                "HPACK " + Hostile.shown(block), frame.size(), Http2Violation.class, () -> new HeaderBlockValidator()
-                        .validate(frame));
+                "HPACK " + Hostile.shown(block),
+                frame.size(),
+                Http2Violation.class,
+                () -> new HeaderBlockValidator().validate(frame));
     }
 }

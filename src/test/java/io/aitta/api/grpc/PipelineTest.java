@@ -142,8 +142,9 @@ class PipelineTest {
         Eventually.holds(() -> assertThat(held).hasSize(1));
         session.send(get(0, "a"), get(5, "a"), call(6).build(), get(7, "a"));
         var responses = session.responses(4);
-        assertThat(responses.stream().filter(PipelineResult::hasError).map(response -> response.getError()
-                        .getReason()))
+        assertThat(responses.stream()
+                        .filter(PipelineResult::hasError)
+                        .map(response -> response.getError().getReason()))
                 .containsExactly("BAD_PIPELINE_CALL", "BAD_PIPELINE_CALL", "BAD_PIPELINE_CALL");
         assertThat(respond(7, responses).hasGet()).isTrue();
         // The rejected duplicate did not free the id 5. Only the response to the first call does.

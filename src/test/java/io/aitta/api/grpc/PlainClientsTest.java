@@ -99,8 +99,9 @@ class PlainClientsTest {
         var request = ScanRequest.newBuilder().setTable(table).setOrdered(isOrdered);
 
         var streamed = new ArrayList<String>();
-        kv.scan(request.build()).forEachRemaining(page -> page.getEntriesList()
-                .forEach(entry -> streamed.add(entry.getKey().toStringUtf8())));
+        kv.scan(request.build())
+                .forEachRemaining(page -> page.getEntriesList()
+                        .forEach(entry -> streamed.add(entry.getKey().toStringUtf8())));
         var paged = new ArrayList<String>();
         do {
             var page = kv.scanPage(request.build());
@@ -129,8 +130,9 @@ class PlainClientsTest {
             assertThat(part.getKey()).isEqualTo(utf8("h"));
             assertThat(part.getCommand()).isEqualTo("hset");
         });
-        assertThat(parts.stream().flatMap(part -> part.getFieldsList().stream()).map(field -> field.getName()
-                        .toStringUtf8()))
+        assertThat(parts.stream()
+                        .flatMap(part -> part.getFieldsList().stream())
+                        .map(field -> field.getName().toStringUtf8()))
                 .containsExactlyInAnyOrderElementsOf(
                         names.stream().map(ByteString::toStringUtf8).toList());
         try (var feed = table.watch(WatchTarget.key("h"), start)) {
@@ -298,9 +300,11 @@ class PlainClientsTest {
         var uri = URI.create("http://" + address.getHostString() + ":" + address.getPort() + "/metrics");
         var gauges = new TreeMap<String, Double>();
         try (var in = uri.toURL().openStream()) {
-            new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().forEach(line -> GAUGES.stream()
-                    .filter(line::startsWith)
-                    .forEach(name -> gauges.put(name, Double.valueOf(line.substring(line.lastIndexOf(' '))))));
+            new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .forEach(line -> GAUGES.stream()
+                            .filter(line::startsWith)
+                            .forEach(name -> gauges.put(name, Double.valueOf(line.substring(line.lastIndexOf(' '))))));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

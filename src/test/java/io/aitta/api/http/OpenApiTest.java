@@ -48,9 +48,11 @@ class OpenApiTest {
     @Test
     void theDocumentDescribesExactlyTheExistingRoutes() {
         Set<String> described = new HashSet<>();
-        document.at("/paths").fields().forEachRemaining(path -> path.getValue()
-                .fieldNames()
-                .forEachRemaining(method -> described.add(method + " " + path.getKey())));
+        document.at("/paths")
+                .fields()
+                .forEachRemaining(path -> path.getValue()
+                        .fieldNames()
+                        .forEachRemaining(method -> described.add(method + " " + path.getKey())));
         var there = routes.stream()
                 .map(route -> route.method().name().toLowerCase(Locale.ROOT) + " /aitta/v1" + route.path())
                 .collect(Collectors.toSet());

@@ -24,8 +24,8 @@ class WriteOutcomeStatusTest {
 
     @BeforeAll
     static void open() {
-        open = new OpenHttpServer(
-                ApiRoute.all((method, request, call) -> CompletableFuture.failedFuture(ApiException.of(
+        open = new OpenHttpServer(ApiRoute.all(
+                (method, request, call) -> CompletableFuture.failedFuture(ApiException.of(
                         ErrorReason.valueOf(((SetRequest) request).getKey().toStringUtf8()), "as the key says"))));
     }
 

@@ -169,9 +169,10 @@ class BatchServiceTest {
         keys.forEach(key -> kv.multiSet(multiSet(List.of(key), "v".repeat(400_000))));
         List<KeyRead> reads = kv.multiGet(multiGet(keys)).getReadsList();
         assertThat(reads).filteredOn(KeyRead::getFound).hasSize(2);
-        assertThat(reads).filteredOn(KeyRead::hasError).singleElement().satisfies(read -> assertThat(
-                        read.getError().getReason())
-                .isEqualTo("RESPONSE_TOO_LARGE"));
+        assertThat(reads)
+                .filteredOn(KeyRead::hasError)
+                .singleElement()
+                .satisfies(read -> assertThat(read.getError().getReason()).isEqualTo("RESPONSE_TOO_LARGE"));
     }
 
     @Test
@@ -201,11 +202,12 @@ class BatchServiceTest {
         Eventually.holds(() -> assertThat(open.partitions.reads).hasSize(1));
         later.complete(null);
         Eventually.holds(() -> assertThat(reply).isDone());
-        assertThat(reply).succeedsWithin(Duration.ofSeconds(1)).satisfies(response -> assertThat(
-                        response.getReadsList())
-                .extracting(read -> read.getValue().toStringUtf8())
-                .containsExactlyElementsOf(
-                        IntStream.range(0, 100).mapToObj(i -> "v" + i).toList()));
+        assertThat(reply)
+                .succeedsWithin(Duration.ofSeconds(1))
+                .satisfies(response -> assertThat(response.getReadsList())
+                        .extracting(read -> read.getValue().toStringUtf8())
+                        .containsExactlyElementsOf(
+                                IntStream.range(0, 100).mapToObj(i -> "v" + i).toList()));
     }
 
     @Test

@@ -205,14 +205,12 @@ class KvServiceTest {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(rejectedWrite(reason));
         open.partitions.onRead =
                 (partition, keys) -> CompletableFuture.completedFuture(new Rejection(reason, "because"));
-        Code code =
-                switch (reason) {
-                    case NO_QUORUM, NO_PRIMARY, DISK_STALLED, PARTITION_NOT_FOUND, TOO_STALE, STOPPING ->
-                        Code.UNAVAILABLE;
-                    case OVERLOADED, DISK_FULL -> Code.RESOURCE_EXHAUSTED;
-                    case SCAN_EXPIRED -> Code.FAILED_PRECONDITION;
-                    default -> Code.DEADLINE_EXCEEDED;
-                };
+        Code code = switch (reason) {
+            case NO_QUORUM, NO_PRIMARY, DISK_STALLED, PARTITION_NOT_FOUND, TOO_STALE, STOPPING -> Code.UNAVAILABLE;
+            case OVERLOADED, DISK_FULL -> Code.RESOURCE_EXHAUSTED;
+            case SCAN_EXPIRED -> Code.FAILED_PRECONDITION;
+            default -> Code.DEADLINE_EXCEEDED;
+        };
         var rejections = new Rejections[] {
             rejected(() -> kv.set(set("k", "v").build())), rejected(() -> kv.get(get("k").build()))
         };

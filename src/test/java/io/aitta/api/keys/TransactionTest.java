@@ -159,8 +159,9 @@ class TransactionTest {
                 .addCompares(compare("a", hasValue("1")))
                 .addThenOperations(ofSet("b", "v"))
                 .build());
-        assertThat(open.partitions.writes).singleElement().matches(write -> write.partition()
-                .isCoordinator());
+        assertThat(open.partitions.writes)
+                .singleElement()
+                .matches(write -> write.partition().isCoordinator());
     }
 
     @Test

@@ -81,8 +81,9 @@ class CursorTest {
 
     private static void rejects(byte[] bytes, ResolvedRange part) {
         assertThatThrownBy(() -> Cursor.decode(ByteString.copyFrom(bytes), TABLE, part))
-                .isInstanceOfSatisfying(ApiException.class, rejected -> assertThat(rejected.reason())
-                        .isEqualTo(ErrorReason.BAD_CURSOR));
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.BAD_CURSOR));
     }
 
     private static ResolvedRange part(String prefix) {

@@ -80,9 +80,11 @@ class RangeTest {
     @Test
     void aFlushRemovesEverything() {
         kv.flush(FlushRequest.newBuilder().setTable("default").build());
-        assertThat(open.partitions.writes).hasSize(16).allSatisfy(write -> assertThat(
-                        write.operation().getDeleteRange().getSerializedSize())
-                .isZero());
+        assertThat(open.partitions.writes)
+                .hasSize(16)
+                .allSatisfy(
+                        write -> assertThat(write.operation().getDeleteRange().getSerializedSize())
+                                .isZero());
     }
 
     @Test

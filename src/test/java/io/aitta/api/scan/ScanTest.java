@@ -52,8 +52,9 @@ class ScanTest {
         var got = stream(whole().build());
         assertThat(got).hasSize(200);
         assertThat(got).extracting(entry -> entry.getKey().toStringUtf8()).containsExactlyInAnyOrderElementsOf(keys);
-        assertThat(got).allSatisfy(entry -> assertThat(entry.getValue().toStringUtf8())
-                .isEqualTo("v-" + entry.getKey().toStringUtf8()));
+        assertThat(got)
+                .allSatisfy(entry -> assertThat(entry.getValue().toStringUtf8())
+                        .isEqualTo("v-" + entry.getKey().toStringUtf8()));
         assertThat(scans.asked).extracting(ask -> ask.partition().partition()).isSorted();
         assertThat(scans.snapshots).isEmpty();
     }

@@ -313,8 +313,9 @@ class TagRangeTest {
     void countsUseTheRequestedReadLevel() {
         counted(count().setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                 .setMaxStalenessMillis(5));
-        assertThat(partitions.scans.asked).singleElement().satisfies(ask -> assertThat(ask.level())
-                .isEqualTo(new ReadLevel.Eventual(5)));
+        assertThat(partitions.scans.asked)
+                .singleElement()
+                .satisfies(ask -> assertThat(ask.level()).isEqualTo(new ReadLevel.Eventual(5)));
     }
 
     @Test

@@ -74,9 +74,11 @@ class FieldExpiryTest {
             assertThat(redis.list("hscan h 0 novalues").get(1)).isEqualTo(List.copyOf(times.keySet()));
             assertThat(redis.list("hpexpiretime h fields 1 " + name)).containsExactly(times.getOrDefault(name, -2L));
             redis.state.fields();
-            redis.state.values().forEach((key, row) -> assertThat(Expiry.dueMillis(row) == 0
-                            || redis.state.expiryIndex().contains(new ExpiryEntry(Expiry.dueMillis(row), key)))
-                    .isTrue());
+            redis.state
+                    .values()
+                    .forEach((key, row) -> assertThat(Expiry.dueMillis(row) == 0
+                                    || redis.state.expiryIndex().contains(new ExpiryEntry(Expiry.dueMillis(row), key)))
+                            .isTrue());
         }
     }
 
@@ -126,8 +128,9 @@ class FieldExpiryTest {
         assertThat(redis.call("hget h f7")).isNull();
         assertThat(redis.state.readBytes).isLessThan(1_000);
         sweep(100);
-        assertThat(redis.state.fields().values()).singleElement().satisfies(rows -> assertThat(rows.size())
-                .isEqualTo(1 + 3 * 1_900));
+        assertThat(redis.state.fields().values())
+                .singleElement()
+                .satisfies(rows -> assertThat(rows.size()).isEqualTo(1 + 3 * 1_900));
     }
 
     @Test

@@ -31,8 +31,10 @@ class EntryCostTest {
     void aSeriesOfLoneWrites(@TempDir Path directory) {
         try (var world = new ShellWorld(1, ShellBug.NONE, directory, null)) {
             world.startQuietly();
-            world.await("there is a primary", SECONDS.toNanos(20), () -> world.primary()
-                    .isPresent());
+            world.await(
+                    "there is a primary",
+                    SECONDS.toNanos(20),
+                    () -> world.primary().isPresent());
             world.until(world.now() + SECONDS.toNanos(2));
 
             long tasks = costOfEntry(world, world::tasks);

@@ -110,8 +110,9 @@ final class FaultyStore {
         return replace(ReplicaStore.class, real, "applyState", none -> {
             var state = real.applyState();
             boolean isNewPrimary = LockedKeys.holdsAny(state.getLocks())
-                    && StackWalker.getInstance().walk(frames -> frames.limit(8)
-                            .anyMatch(frame -> frame.getMethodName().equals("evaluatorFor")));
+                    && StackWalker.getInstance()
+                            .walk(frames -> frames.limit(8)
+                                    .anyMatch(frame -> frame.getMethodName().equals("evaluatorFor")));
             return isNewPrimary ? state.toBuilder().clearLocks().build() : state;
         });
     }

@@ -82,8 +82,7 @@ public final class LiveNode implements AutoCloseable {
      * {@link #close} stops the actors of the data plane, which starts a coordinated shutdown that is cut off at once. A
      * hand-off of the node's shard that has begun by then would keep the node's next process from getting that shard.
      */
-    private static final Config NO_GRACEFUL_EXIT = ConfigFactory.parseString(
-            """
+    private static final Config NO_GRACEFUL_EXIT = ConfigFactory.parseString("""
             pekko.coordinated-shutdown.phases {
               cluster-sharding-shutdown-region.enabled = off
               cluster-leave.enabled = off
@@ -313,9 +312,11 @@ public final class LiveNode implements AutoCloseable {
             throw new AssertionError(response);
         }
         // A primary acknowledges a write shortly before it publishes its new status.
-        await("the status has the write", () -> status(partition)
-                .filter(status -> status.serving() && status.lastIndex().value() < done.index())
-                .isEmpty());
+        await(
+                "the status has the write",
+                () -> status(partition)
+                        .filter(status -> status.serving() && status.lastIndex().value() < done.index())
+                        .isEmpty());
     }
 
     public byte[] read(PartitionId partition, String key, ReadLevel level) {

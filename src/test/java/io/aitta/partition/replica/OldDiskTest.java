@@ -62,9 +62,11 @@ class OldDiskTest {
 
     /** The replica learns that n2 is back a little later than its node does, and rejects writes until then. */
     private void awaitQuorum() {
-        n1.await("a primary that reaches n2", () -> n1.status(PARTITION)
-                .filter(status -> status.serving() && status.quorumReachable())
-                .isPresent());
+        n1.await(
+                "a primary that reaches n2",
+                () -> n1.status(PARTITION)
+                        .filter(status -> status.serving() && status.quorumReachable())
+                        .isPresent());
     }
 
     private void endSecondNode() {

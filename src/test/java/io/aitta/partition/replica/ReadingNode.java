@@ -79,8 +79,9 @@ public final class ReadingNode {
         entity = TestEntity.spawn(kit, wiring, partition, (actor, local, writes) -> log);
         var replica = kit.createTestProbe()
                 .awaitAssert(
-                        Duration.ofSeconds(20), Duration.ofMillis(1), () -> Optional.ofNullable(replicas.get(partition))
-                                .orElseThrow());
+                        Duration.ofSeconds(20),
+                        Duration.ofMillis(1),
+                        () -> Optional.ofNullable(replicas.get(partition)).orElseThrow());
         replica.changes().open(store instanceof FakeReplicaStore binlog ? binlog : new FakeReplicaStore());
         return replica;
     }

@@ -225,9 +225,11 @@ class ReplicaHostTest {
         n2.replicas.get(Q).actor().tell(new Replica.Task(() -> {
             throw new IllegalStateException("the log fails, as the test wants it");
         }));
-        n2.await("begun again", () -> n2.status(Q)
-                .filter(now -> now.serving() && now.term().isNewerThan(status.term()))
-                .isPresent());
+        n2.await(
+                "begun again",
+                () -> n2.status(Q)
+                        .filter(now -> now.serving() && now.term().isNewerThan(status.term()))
+                        .isPresent());
 
         LiveFiles.copy(dir.resolve("n2"), dir.resolve("power-cut"));
         endN2();

@@ -107,8 +107,9 @@ class ReplicaLimitsTest extends LiveGroup {
         assertThat(response.toCompletableFuture()
                         .orTimeout(20, TimeUnit.SECONDS)
                         .join())
-                .isInstanceOfSatisfying(GetReply.Found.class, found -> assertThat(found.outcomes())
-                        .hasSize(keys.size()));
+                .isInstanceOfSatisfying(
+                        GetReply.Found.class,
+                        found -> assertThat(found.outcomes()).hasSize(keys.size()));
     }
 
     private static long reached(LiveNode node) {
@@ -230,9 +231,11 @@ class ReplicaLimitsTest extends LiveGroup {
             return report.peers().get(target.id).match().equals(report.last());
         });
         old.replicas.get(P).actor().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
-        target.await("it is elected", () -> target.status(P)
-                .filter(status -> status.role() == Status.Role.PRIMARY)
-                .isPresent());
+        target.await(
+                "it is elected",
+                () -> target.status(P)
+                        .filter(status -> status.role() == Status.Role.PRIMARY)
+                        .isPresent());
         try (var disk = new StalledDisk(target.journal, ReplicaLog.persistenceId(target.id, P))) {
             // This write reveals that the binlog has failed. Its own outcome is unknown.
             old.router.write(
@@ -240,8 +243,9 @@ class ReplicaLimitsTest extends LiveGroup {
                     Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[4]), null),
                     Acknowledgement.QUORUM,
                     System.nanoTime() + TimeUnit.SECONDS.toNanos(1));
-            old.await("another than " + target.id + " is primary", () -> nodes.stream()
-                    .anyMatch(node -> node != target && node.isPrimary(P)));
+            old.await(
+                    "another than " + target.id + " is primary",
+                    () -> nodes.stream().anyMatch(node -> node != target && node.isPrimary(P)));
             old.write(P, "k", new byte[5]);
         }
         target.await("its binlog is back", () -> target.status(P).isPresent());

@@ -72,9 +72,11 @@ class ReplicaRestartTest extends LiveGroup {
         var term = n1.status(P).orElseThrow().term();
         var otherTerm = n1.status(OTHER).orElseThrow().term();
         trigger.run();
-        n1.await("it is primary again", () -> n1.status(P)
-                .filter(status -> status.serving() && status.term().isNewerThan(term))
-                .isPresent());
+        n1.await(
+                "it is primary again",
+                () -> n1.status(P)
+                        .filter(status -> status.serving() && status.term().isNewerThan(term))
+                        .isPresent());
         assertThat(n1.replicas.get(P)).isSameAs(replica);
         assertThat(replica.progress().brokenInvariant()).isPresent();
         n1.write(P, "after", VALUE);

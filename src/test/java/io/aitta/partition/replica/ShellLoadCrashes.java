@@ -113,12 +113,11 @@ final class ShellLoadCrashes {
     }
 
     private void kill(ShellNode ofStep) {
-        List<ShellNode> victims =
-                switch (crash) {
-                    case COMMAND -> List.of();
-                    case COMMAND_AND_ITS_NODE -> List.of(ofStep);
-                    case COMMAND_AND_ALL_NODES, ALL_NODES -> List.copyOf(world.nodes());
-                };
+        List<ShellNode> victims = switch (crash) {
+            case COMMAND -> List.of();
+            case COMMAND_AND_ITS_NODE -> List.of(ofStep);
+            case COMMAND_AND_ALL_NODES, ALL_NODES -> List.copyOf(world.nodes());
+        };
         victims.forEach(ShellNode::kill);
         world.time.after(DOWNTIME, () -> {
             victims.forEach(ShellNode::start);

@@ -298,8 +298,8 @@ final class ShellLoadTool {
                 node.isUp() ? ShellLoadService.DEADLINE : 0,
                 () -> response.completeExceptionally(new LoadFailure(ErrorReason.NO_PRIMARY, "no response")));
         node.process()
-                .ifPresent(process -> process.virtual.execute(
-                        () -> loads.watch(completedFuture(new ShellLoadService(loads, world, node, process))
+                .ifPresent(process -> process.virtual.execute(() ->
+                        loads.watch(completedFuture(new ShellLoadService(loads, world, node, process))
                                 .thenCompose(service -> service.serve(load, () -> request.apply(service)))
                                 .handle((value, failure) -> failure == null
                                         ? response.complete(value)

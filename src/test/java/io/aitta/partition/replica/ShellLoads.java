@@ -207,16 +207,17 @@ final class ShellLoads {
             world.await("all commands end", LIMIT, () -> tools.stream().allMatch(ShellLoadTool::hasEnded));
         } catch (AssertionError stuck) {
             world.trace("the last rejection was %s", lastRejection);
-            world.nodes().forEach(node -> node.process()
-                    .orElseThrow()
-                    .replicas
-                    .all()
-                    .forEach(replica -> world.trace(
-                            "%s on %s: %s %s",
-                            replica.id(),
-                            node.id,
-                            replica.status(),
-                            TextFormat.shortDebugString(replica.store().applyState()))));
+            world.nodes()
+                    .forEach(node -> node.process()
+                            .orElseThrow()
+                            .replicas
+                            .all()
+                            .forEach(replica -> world.trace(
+                                    "%s on %s: %s %s",
+                                    replica.id(),
+                                    node.id,
+                                    replica.status(),
+                                    TextFormat.shortDebugString(replica.store().applyState()))));
             throw stuck;
         }
     }

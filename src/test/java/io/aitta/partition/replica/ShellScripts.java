@@ -35,16 +35,14 @@ final class ShellScripts {
     private static final long DEADLINE = 1_500 * MILLI;
     private static final int PAIRS = 4;
 
-    private static final String SWAP =
-            """
+    private static final String SWAP = """
             local first, second = redis.call('get', KEYS[1]), redis.call('get', KEYS[2])
             if (first or '') ~= ARGV[1] then return {first, second} end
             redis.call('mset', KEYS[1], ARGV[2], KEYS[2], ARGV[2])
             return {}""";
     private static final String READ =
             "return {redis.call('get', KEYS[1]), redis.call('get', KEYS[2]), redis.call('get', KEYS[3])}";
-    private static final String AUDIT =
-            """
+    private static final String AUDIT = """
             local total = 0
             for i = 0, 11 do total = total + (redis.call('get', '{k' .. i .. '}-account') or 0) end
             return total""";

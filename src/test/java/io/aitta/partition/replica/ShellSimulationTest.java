@@ -101,8 +101,10 @@ class ShellSimulationTest {
         try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
             world.checkpointInterval = Duration.ofMinutes(5);
             world.startQuietly();
-            world.await("there is a primary", SECONDS.toNanos(20), () -> world.primary()
-                    .isPresent());
+            world.await(
+                    "there is a primary",
+                    SECONDS.toNanos(20),
+                    () -> world.primary().isPresent());
             var node = world.primary().orElseThrow();
             var process = node.process().orElseThrow();
             var key = ByteString.copyFromUtf8("k");
@@ -130,8 +132,10 @@ class ShellSimulationTest {
     void aLostResponseHoldsUpItsLaneOnlyUntilTheConnectionBreaks() {
         try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
             world.nodes().forEach(ShellNode::start);
-            world.await("there is a primary", SECONDS.toNanos(20), () -> world.primary()
-                    .isPresent());
+            world.await(
+                    "there is a primary",
+                    SECONDS.toNanos(20),
+                    () -> world.primary().isPresent());
             world.until(world.time.nanos() + SECONDS.toNanos(2));
             var primary = world.primary().orElseThrow();
             var other =

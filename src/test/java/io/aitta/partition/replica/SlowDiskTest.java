@@ -95,8 +95,9 @@ class SlowDiskTest extends LiveGroup {
             assertThat(write(primary).join()).isInstanceOf(WriteReply.Unknown.class);
             for (var node : holders) {
                 node.await("it knows that it hangs", node.resources.stalls()::isStalled);
-                node.await("it reaches nobody", () -> holders.stream()
-                        .noneMatch(other -> other != node && node.health.isReachable(other.id)));
+                node.await(
+                        "it reaches nobody",
+                        () -> holders.stream().noneMatch(other -> other != node && node.health.isReachable(other.id)));
                 assertRejected(write(node), "the journal of node " + node.id + " has not responded for");
                 outsider.await("it knows too", () -> !outsider.health.isReachable(node.id));
             }
@@ -152,14 +153,18 @@ class SlowDiskTest extends LiveGroup {
     }
 
     private static void assertRejected(CompletableFuture<WriteReply> response, String reason) {
-        assertThat(response.join()).isInstanceOfSatisfying(Rejection.class, rejected -> assertThat(rejected.message())
-                .contains(reason));
+        assertThat(response.join())
+                .isInstanceOfSatisfying(
+                        Rejection.class,
+                        rejected -> assertThat(rejected.message()).contains(reason));
     }
 
     /** {@link HangingJournalTest} checks how soon. */
     private void awaitTakeOverFrom(LiveNode old) {
-        otherThan(old).await("another node is primary", () -> nodes.stream()
-                .anyMatch(node -> node != old && node.isPrimary(P)));
+        otherThan(old)
+                .await(
+                        "another node is primary",
+                        () -> nodes.stream().anyMatch(node -> node != old && node.isPrimary(P)));
     }
 
     private void awaitRecoveryOf(LiveNode node) {

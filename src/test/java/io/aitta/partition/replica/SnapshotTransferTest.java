@@ -174,19 +174,22 @@ class SnapshotTransferTest implements LiveNode.Setup {
     void theProgressOfASnapshotTransferIsReported() {
         stopTransfersAfterTheirFirstChunk();
         addLearner(PARTITIONS.get(0));
-        n2.await("a part of it", () -> n2.agents
-                .status(
-                        Statuses.N2,
-                        NodeAgentClient.replicasOf(List.of(PARTITIONS.get(0))).build(),
-                        Duration.ofSeconds(5))
-                .toCompletableFuture()
-                .join()
-                .filter(node -> node.getReplicasMap().values().stream()
-                        .anyMatch(replica -> replica.getReceivedBytes() >= VALUE / 2
-                                && replica.getReceivedBytes() < MIB
-                                // An estimate of the 3 MiB of rows.
-                                && replica.getSnapshotBytes() >= 2 * MIB))
-                .isPresent());
+        n2.await(
+                "a part of it",
+                () -> n2.agents
+                        .status(
+                                Statuses.N2,
+                                NodeAgentClient.replicasOf(List.of(PARTITIONS.get(0)))
+                                        .build(),
+                                Duration.ofSeconds(5))
+                        .toCompletableFuture()
+                        .join()
+                        .filter(node -> node.getReplicasMap().values().stream()
+                                .anyMatch(replica -> replica.getReceivedBytes() >= VALUE / 2
+                                        && replica.getReceivedBytes() < MIB
+                                        // An estimate of the 3 MiB of rows.
+                                        && replica.getSnapshotBytes() >= 2 * MIB))
+                        .isPresent());
     }
 
     @Test
@@ -194,9 +197,11 @@ class SnapshotTransferTest implements LiveNode.Setup {
         var p = PARTITIONS.get(0);
         stopTransfersAfterTheirFirstChunk();
         addLearner(p);
-        n2.await("begun", () -> Optional.ofNullable(n2.replicas.get(p))
-                .flatMap(replica -> replica.gauges().snapshotProgress())
-                .isPresent());
+        n2.await(
+                "begun",
+                () -> Optional.ofNullable(n2.replicas.get(p))
+                        .flatMap(replica -> replica.gauges().snapshotProgress())
+                        .isPresent());
         change(p, new Change.Remove(Statuses.N2), false);
         assignments.give(p, Statuses.N1);
         n2.review();

@@ -132,8 +132,9 @@ class SplitTest {
 
     private void splitAndReportPrimaries() {
         announce(n1, n2);
-        n1.await("all have primaries", () -> table.stream()
-                .allMatch(one -> n1.isPrimary(one.id()) || n2.isPrimary(one.id())));
+        n1.await(
+                "all have primaries",
+                () -> table.stream().allMatch(one -> n1.isPrimary(one.id()) || n2.isPrimary(one.id())));
         table = table.stream()
                 .map(one -> one.withPrimary(
                         new Primary(n1.status(one.id()).orElseThrow().term(), n1.id)))
@@ -152,16 +153,17 @@ class SplitTest {
 
     private void awaitAllKeysOn(LiveNode node) {
         for (String key : KEYS) {
-            node.await("its own replica has " + key, () -> Optional.ofNullable(
-                            node.replicas.get(viewOf(node).ownerOf(key)))
-                    .flatMap(replica -> replica.reads().read(FakeStore.gets(key), ReadLevel.EVENTUAL))
-                    .filter(read -> read.outcomes()
-                            .get(0)
-                            .getValue()
-                            .getValue()
-                            .toStringUtf8()
-                            .equals(key))
-                    .isPresent());
+            node.await(
+                    "its own replica has " + key,
+                    () -> Optional.ofNullable(node.replicas.get(viewOf(node).ownerOf(key)))
+                            .flatMap(replica -> replica.reads().read(FakeStore.gets(key), ReadLevel.EVENTUAL))
+                            .filter(read -> read.outcomes()
+                                    .get(0)
+                                    .getValue()
+                                    .getValue()
+                                    .toStringUtf8()
+                                    .equals(key))
+                            .isPresent());
         }
     }
 

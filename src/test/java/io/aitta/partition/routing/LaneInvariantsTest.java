@@ -72,8 +72,9 @@ class LaneInvariantsTest {
         assertBroken("2 outcomes for a batch of 1 writes");
         assertThat(inFlight.getNow(null)).isInstanceOf(WriteReply.Unknown.class);
         assertThat(queued.getNow(null))
-                .isInstanceOfSatisfying(Rejection.class, rejection -> assertThat(rejection.reason())
-                        .isEqualTo(ErrorReason.INTERNAL));
+                .isInstanceOfSatisfying(
+                        Rejection.class,
+                        rejection -> assertThat(rejection.reason()).isEqualTo(ErrorReason.INTERNAL));
         assertThat(sent).isEmpty();
     }
 

@@ -329,13 +329,12 @@ final class LaneLedger {
         } else {
             item.least += weight;
             item.most += weight;
-            String told =
-                    switch (item.kind) {
-                        case SET, STAMPED_SET -> Long.toString(outcome.getSet().getVersion());
-                        case PUSH -> Long.toString(outcome.getRedis().getInteger());
-                        case WAIT -> outcome.getRedis().getText().toStringUtf8();
-                        case FLUSH -> null;
-                    };
+            String told = switch (item.kind) {
+                case SET, STAMPED_SET -> Long.toString(outcome.getSet().getVersion());
+                case PUSH -> Long.toString(outcome.getRedis().getInteger());
+                case WAIT -> outcome.getRedis().getText().toStringUtf8();
+                case FLUSH -> null;
+            };
             world.check(
                     told == null ? outcome.hasDeleteRange() : told.equals(item.result),
                     () -> item + " was told " + told + ", but its result is " + item.result);

@@ -209,27 +209,26 @@ final class LaneNode implements TablePlacements {
         Tag tag = item.tag;
         var id = ByteString.copyFromUtf8(Integer.toString(item.id));
         var key = ByteString.copyFromUtf8(tag.string());
-        byte[] operation =
-                switch (item.kind) {
-                    case SET -> Operations.set(key, id, null);
-                    case STAMPED_SET ->
-                        Operations.set(
-                                key,
-                                id,
-                                SessionStamp.newBuilder()
-                                        .setClientId(ByteString.copyFromUtf8(name + item.id % 3))
-                                        .setSequence(item.id + 1)
-                                        .setStartedMillis(world.nowMillis())
-                                        .build());
-                    case PUSH -> Commands.write("rpush", tag.list(), id);
-                    case WAIT -> Commands.write("blmove", tag.list(), tag.takenBy(item), "left", "right", 0);
-                    case FLUSH ->
-                        Operations.deleteRange(
-                                new KeySpan(
-                                        ByteString.copyFromUtf8("s"),
-                                        ByteString.copyFromUtf8("t").concat(id)),
-                                null);
-                };
+        byte[] operation = switch (item.kind) {
+            case SET -> Operations.set(key, id, null);
+            case STAMPED_SET ->
+                Operations.set(
+                        key,
+                        id,
+                        SessionStamp.newBuilder()
+                                .setClientId(ByteString.copyFromUtf8(name + item.id % 3))
+                                .setSequence(item.id + 1)
+                                .setStartedMillis(world.nowMillis())
+                                .build());
+            case PUSH -> Commands.write("rpush", tag.list(), id);
+            case WAIT -> Commands.write("blmove", tag.list(), tag.takenBy(item), "left", "right", 0);
+            case FLUSH ->
+                Operations.deleteRange(
+                        new KeySpan(
+                                ByteString.copyFromUtf8("s"),
+                                ByteString.copyFromUtf8("t").concat(id)),
+                        null);
+        };
         itemsByOperation.put(parse(operation), item);
         if (world.isFlooded && item.kind == Kind.SET && item.call.connection != 0) {
             operation = Bytes.concat(PADDING, operation);

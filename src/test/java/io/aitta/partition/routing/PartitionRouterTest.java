@@ -279,8 +279,9 @@ class PartitionRouterTest {
     void aPassedDeadlineRejectsAllRequestsAtOnce() {
         placements.primary = Optional.of(N2);
         writeAll(PARTITION, List.of(key("a"), key("b")), Acknowledgement.QUORUM, System.nanoTime() - 1, responses);
-        assertThat(responses.await(2)).allSatisfy(response -> assertThat(((Rejection) response).reason())
-                .isEqualTo(ErrorReason.DEADLINE_EXCEEDED));
+        assertThat(responses.await(2))
+                .allSatisfy(response ->
+                        assertThat(((Rejection) response).reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED));
         remote.get(N2).expectNoMessage();
     }
 

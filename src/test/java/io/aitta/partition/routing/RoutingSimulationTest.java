@@ -19,8 +19,10 @@ class RoutingSimulationTest {
     @Test
     @Simulator(minSeeds = 50)
     void writesKeepTheirOrderAndAreAppliedOnce() {
-        Seeds.each(5, seed -> assertThat(new RoutingWorld(seed, Bug.NONE).run().coordinated)
-                .isPositive());
+        Seeds.each(
+                5,
+                seed -> assertThat(new RoutingWorld(seed, Bug.NONE).run().coordinated)
+                        .isPositive());
     }
 
     @ParameterizedTest

@@ -23,8 +23,10 @@ class SpanningWaitSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void findsEveryPlantedBug(Bug planted) {
-        Seeds.find(planted, planted == Bug.WOKEN_ONLY_BY_CHANGE ? 2 : 1, 50, seed -> new SpanningWorld(
-                        seed, planted.shownBy, planted)
-                .run());
+        Seeds.find(
+                planted,
+                planted == Bug.WOKEN_ONLY_BY_CHANGE ? 2 : 1,
+                50,
+                seed -> new SpanningWorld(seed, planted.shownBy, planted).run());
     }
 }

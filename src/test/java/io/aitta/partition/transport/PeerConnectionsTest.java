@@ -311,9 +311,10 @@ class PeerConnectionsTest {
 
         topology = topology.toBuilder().removeDirectoryOf(N1).build();
         one.send(message(1));
-        Await.until("n1 is lost", Duration.ofSeconds(10), () -> !two.health()
-                .heartbeatFor(N1)
-                .hearsYou());
+        Await.until(
+                "n1 is lost",
+                Duration.ofSeconds(10),
+                () -> !two.health().heartbeatFor(N1).hearsYou());
         assertThat(received).isEmpty();
     }
 
@@ -449,8 +450,10 @@ class PeerConnectionsTest {
         // A closed connection counts as an exit only if the process was heard before.
         one.health().heard(N2, 2, new Heartbeat(false, false, false, Set.of(), Optional.empty(), 1, false));
         one.health().lost(N2);
-        Await.until("n2 has closed a connection", Duration.ofSeconds(10), () -> one.health()
-                .hasExited(N2, 2));
+        Await.until(
+                "n2 has closed a connection",
+                Duration.ofSeconds(10),
+                () -> one.health().hasExited(N2, 2));
     }
 
     private static void introduce(End one, End two) {

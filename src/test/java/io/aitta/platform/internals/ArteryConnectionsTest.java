@@ -56,10 +56,7 @@ class ArteryConnectionsTest {
     }
 
     private static ActorTestKit remoteSystem() {
-        return ActorTestKit.create(
-                "artery",
-                ConfigFactory.parseString(
-                        """
+        return ActorTestKit.create("artery", ConfigFactory.parseString("""
                 pekko.actor.provider = remote
                 pekko.remote.artery {
                   canonical { hostname = 127.0.0.1, port = 0 }

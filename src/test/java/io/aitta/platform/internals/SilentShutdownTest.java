@@ -19,11 +19,7 @@ class SilentShutdownTest {
     /** Artery's termination hook sometimes never responds after its streams have been aborted. */
     @Test
     void aTerminationHookThatNeverRespondsDoesNotDelayTheEnd() {
-        var system = (ExtendedActorSystem)
-                ActorSystem.create(
-                        "silent",
-                        ConfigFactory.parseString(
-                                """
+        var system = (ExtendedActorSystem) ActorSystem.create("silent", ConfigFactory.parseString("""
                 pekko.actor.provider = remote
                 pekko.remote.artery.canonical { hostname = 127.0.0.1, port = 0 }
                 """));

@@ -80,8 +80,9 @@ class TracingTest {
         assertThat(set.getParentSpanId()).isEqualTo(PARENT);
         assertThat(set.getStatus().getStatusCode()).isEqualTo(StatusCode.ERROR);
         assertThat(set.getEndEpochNanos() - set.getStartEpochNanos()).isEqualTo(9_000_000);
-        assertThat(spans).filteredOn(span -> !span.getName().equals("set")).allMatch(span -> span.getParentSpanId()
-                .equals(set.getSpanId()));
+        assertThat(spans)
+                .filteredOn(span -> !span.getName().equals("set"))
+                .allMatch(span -> span.getParentSpanId().equals(set.getSpanId()));
     }
 
     @Test

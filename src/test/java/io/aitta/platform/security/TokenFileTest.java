@@ -56,10 +56,7 @@ class TokenFileTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             ops                | expected NAME HASH ROLE
             ops HASH           | expected NAME HASH ROLE
             ops HASH root      | 'root' is not a role; the roles are admin, read-write, read-only and monitor

@@ -121,8 +121,11 @@ class UnusableFilesTest {
         openWithNodeTls();
         install(ca.node("soon=127.0.0.1", Instant.now().plusSeconds(2), tomorrow), "soon");
         Eventually.holds(() -> assertThat(reload()).isEmpty());
-        security.protection().tls().orElseThrow().chain().forEach(used -> assertThat(used.getNotBefore())
-                .isInThePast());
+        security.protection()
+                .tls()
+                .orElseThrow()
+                .chain()
+                .forEach(used -> assertThat(used.getNotBefore()).isInThePast());
         assertInUse(ca, "soon");
     }
 

@@ -38,10 +38,7 @@ class JsonDifferentialTest {
             arrindex k PATH SCALAR; arrindex k PATH SCALAR INDEX; set k PATH VALUE; merge k PATH VALUE; del k PATH
             clear k PATH; toggle k PATH; numincrby k PATH NUMBER; nummultby k PATH NUMBER; strappend k PATH "yz"
             arrappend k PATH VALUE VALUE; arrinsert k PATH INDEX VALUE; arrpop k PATH INDEX; arrtrim k PATH INDEX INDEX
-            """
-                    .lines()
-                    .flatMap(line -> Stream.of(line.split("; ")))
-                    .toList();
+            """.lines().flatMap(line -> Stream.of(line.split("; "))).toList();
 
     @TempDir
     private Path directory;

@@ -78,8 +78,10 @@ class ConcurrentScriptsTest {
     @Test
     void theWatchdogExitsWhenIdleAndReturnsWhenNeeded() {
         Primary.eval("return 1");
-        Await.until("the watchdog exits", () -> Thread.getAllStackTraces().keySet().stream()
-                .noneMatch(thread -> thread.getName().equals("aitta-script-watchdog")));
+        Await.until(
+                "the watchdog exits",
+                () -> Thread.getAllStackTraces().keySet().stream()
+                        .noneMatch(thread -> thread.getName().equals("aitta-script-watchdog")));
         assertThat(run("while true do end", 1, false, stack -> 0)).contains("the time limit");
     }
 

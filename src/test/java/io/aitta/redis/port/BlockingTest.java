@@ -85,8 +85,9 @@ class BlockingTest extends RedisNodeFixture {
         gone.endRequests();
 
         assertThat(gone.isClosed()).as("closed without a reply").isTrue();
-        Await.until("the element is back", () -> client.call("LRANGE", "q", "0", "-1")
-                .equals(List.of("first", "second")));
+        Await.until(
+                "the element is back",
+                () -> client.call("LRANGE", "q", "0", "-1").equals(List.of("first", "second")));
     }
 
     @Test

@@ -66,8 +66,7 @@ class CommandsTest {
 
     @Test
     void stringCommandsReadAndWriteValues() {
-        talk(
-                """
+        talk("""
                 > SET a hello
                 OK
                 > APPEND a " world"
@@ -101,8 +100,7 @@ class CommandsTest {
 
     @Test
     void setHonorsItsConditions() {
-        talk(
-                """
+        talk("""
                 > SET lock me NX PX 30000
                 OK
                 > SET lock you NX PX 30000
@@ -128,8 +126,7 @@ class CommandsTest {
 
     @Test
     void incrementCommandsAddNumbersAndRejectOverflow() {
-        talk(
-                """
+        talk("""
                 > INCR a
                 1
                 > DECRBY a 3
@@ -157,8 +154,7 @@ class CommandsTest {
 
     @Test
     void expiryCommandsSetAndReportTheTimeToLive() {
-        talk(
-                """
+        talk("""
                 > SET a 1 EXAT 33000000000
                 OK
                 > EXPIRETIME a
@@ -200,8 +196,7 @@ class CommandsTest {
 
     @Test
     void keyCommandsRenameCopyAndDeleteKeys() {
-        talk(
-                """
+        talk("""
                 > SET {t}a 1
                 OK
                 > RENAME {t}a {t}b
@@ -233,8 +228,7 @@ class CommandsTest {
 
     @Test
     void hashCommandsReadAndWriteFields() {
-        talk(
-                """
+        talk("""
                 > HSET h b 2 a 1
                 2
                 > HSET h a 3 c 4
@@ -279,8 +273,7 @@ class CommandsTest {
                 OK
                 """);
         long before = open.partitions.valueBytesRead.get();
-        talk(
-                """
+        talk("""
                 > EXISTS {t}a {t}a {t}b
                 2
                 > TOUCH {t}a
@@ -321,8 +314,7 @@ class CommandsTest {
 
     @Test
     void aTransactionTakesCommandsOfAnyShape() {
-        talk(
-                """
+        talk("""
                 > MULTI
                 OK
                 > MSETNX {t}a 1 {t}b 2
@@ -439,8 +431,7 @@ class CommandsTest {
 
     @Test
     void execRunsTheQueuedCommandsUnlessTheTransactionIsAborted() {
-        talk(
-                """
+        talk("""
                 > MULTI
                 OK
                 > SET {t}a 1

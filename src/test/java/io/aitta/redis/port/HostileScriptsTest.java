@@ -11,11 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("slow")
 class HostileScriptsTest extends RedisNodeFixture {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             memory | local s = 'x' while true do pcall(function() s = s .. s end) end
             memory | pcall(string.rep, ('x'):rep(1e4), 1e9)
             memory | local s, t = ('x'):rep(1e6), {} for i = 1, 9999 do t[i] = s end return table.concat(t)
@@ -32,11 +28,7 @@ class HostileScriptsTest extends RedisNodeFixture {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             stack overflow     | local function f() return 1 + f() end f()
             stack overflow     | local function f() assert(pcall(f)) end f()
             stack overflow     | local function f() ('a'):gsub('a', f) end f()

@@ -53,8 +53,7 @@ class KeyGrantsTest {
     private static final String RUN_ARGUMENTS = "return redis.call(unpack(ARGV))";
 
     /** The calls without keys that a user with prefixes may send. A new command must be here or in {@link #DENIED}. */
-    private static final String ALLOWED =
-            """
+    private static final String ALLOWED = """
             keys *; scan 0; publish own:c m; spublish own:c m; pubsub channels; pubsub numsub own:c; pubsub numpat; time
             script exists a; eval return 0; eval_ro return 1 shared:k; evalsha a 0; evalsha_ro a 0; module list; multi; exec
             discard; unwatch; subscribe own:c; ssubscribe own:c; psubscribe *; unsubscribe; sunsubscribe; punsubscribe; asking
@@ -64,8 +63,7 @@ class KeyGrantsTest {
             zunionstore own:k 1 shared:z; sort own:l by shared:* get own:*->f get #; subscribe __keyevent@0__:set
             """;
 
-    private static final String DENIED =
-            """
+    private static final String DENIED = """
             dbsize; randomkey; flushdb; flushall; publish c m; publish shared:c m; spublish c m; pubsub numsub other:c
             subscribe other:c; ssubscribe other:c; subscribe __keyspace@0__:other:s; script flush; eval return 1 other:s
             monitor; slowlog get; client list; client kill id 1; client unblock 1; config resetstat; acl list; acl users

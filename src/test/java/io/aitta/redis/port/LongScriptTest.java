@@ -17,8 +17,7 @@ class LongScriptTest {
             .set("aitta.grpc.default-deadline", "2 s");
 
     /** Its rows earn 16 s. Time stands still within a script, so the caller says how much to compute. */
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             for i = 1, 40000 do redis.call('set', i, i) end
             local text = string.rep('x', 100000)
             for i = 1, tonumber(ARGV[1]) do redis.sha1hex(text) end

@@ -53,8 +53,9 @@ class Redis74Test extends RedisNodeFixture {
         String id = old.call("CLIENT", "ID").toString();
         assertThat(client.call("CLIENT", "KILL", "ID", id, "MAXAGE", "1000")).isEqualTo(0L);
         assertThat(client.call("CLIENT", "KILL", "MAXAGE", "0")).isEqualTo("-ERR maxage should be greater than 0");
-        Await.until("the client is a second old", () -> client.call("CLIENT", "KILL", "ID", id, "MAXAGE", "1")
-                .equals(1L));
+        Await.until(
+                "the client is a second old",
+                () -> client.call("CLIENT", "KILL", "ID", id, "MAXAGE", "1").equals(1L));
         assertThat(old.isClosed()).isTrue();
     }
 

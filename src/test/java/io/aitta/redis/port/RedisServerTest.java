@@ -113,9 +113,11 @@ class RedisServerTest {
     @CsvSource({"nothing, false", "command, true", "keys, true"})
     void aPipelineKeepsItsOrderUnlessTheConnectionKnowsTheCluster(String shownBy, boolean overtakes) {
         var topology = withRedisPorts(FakeTopology.of(4, "default", 64), "n1").toBuilder();
-        topology.getPartitionsBuilderList().subList(32, 64).forEach(partition -> partition
-                .getReplicasBuilderList()
-                .forEach(replica -> replica.setNode(replica.getNode().equals("n1") ? "n2" : "n1")));
+        topology.getPartitionsBuilderList()
+                .subList(32, 64)
+                .forEach(partition -> partition
+                        .getReplicasBuilderList()
+                        .forEach(replica -> replica.setNode(replica.getNode().equals("n1") ? "n2" : "n1")));
         open.topology.publish(topology.build());
         if (shownBy.equals("command")) {
             client.call("CLUSTER", "SLOTS");
@@ -696,10 +698,11 @@ class RedisServerTest {
     void clusterClientsAreRedirectedToThePrimary() {
         open.topology.publish(withRedisPorts(FakeTopology.of(4, "default", 4), "n2"));
         assertThat(client.call("SET", "a", "1")).isEqualTo("OK");
-        assertThat(client.call("CLUSTER", "SLOTS")).asList().singleElement().satisfies(range -> assertThat(range)
+        assertThat(client.call("CLUSTER", "SLOTS"))
                 .asList()
-                .startsWith(0L, 16383L)
-                .hasSize(4));
+                .singleElement()
+                .satisfies(range ->
+                        assertThat(range).asList().startsWith(0L, 16383L).hasSize(4));
         assertThat(client.call("SET", "a", "1")).isEqualTo("-MOVED 15495 10.0.0.2:7403");
         assertThat(client.call("CLUSTER", "KEYSLOT", "a")).isEqualTo(15495L);
         client.call("MULTI");
@@ -817,8 +820,9 @@ class RedisServerTest {
                 .setRedisMode(RedisMode.REDIS_MODE_CLUSTER)
                 .build();
         var topology = withRedisPorts(FakeTopology.of(epoch, "default", 1, options), primary).toBuilder();
-        topology.getNodesBuilderList().forEach(node -> node.getExternalBuilder()
-                .setRedisEndpoint("gateway:700" + node.getId().substring(1)));
+        topology.getNodesBuilderList()
+                .forEach(node -> node.getExternalBuilder()
+                        .setRedisEndpoint("gateway:700" + node.getId().substring(1)));
         return topology.build();
     }
 
@@ -872,12 +876,13 @@ class RedisServerTest {
             changed.addNodes(
                     node.toBuilder().setRedisEndpoint(node.getGrpcEndpoint().replace("7400", "7403")));
         }
-        changed.getPartitionsBuilderList().forEach(partition -> partition
-                .getReplicasBuilderList()
-                .forEach(replica -> replica.setRole(
-                        replica.getNode().equals(primary)
-                                ? io.aitta.proto.v1.Role.ROLE_PRIMARY
-                                : io.aitta.proto.v1.Role.ROLE_SECONDARY)));
+        changed.getPartitionsBuilderList()
+                .forEach(partition -> partition
+                        .getReplicasBuilderList()
+                        .forEach(replica -> replica.setRole(
+                                replica.getNode().equals(primary)
+                                        ? io.aitta.proto.v1.Role.ROLE_PRIMARY
+                                        : io.aitta.proto.v1.Role.ROLE_SECONDARY)));
         return changed.build();
     }
 

@@ -56,8 +56,10 @@ class RoutingEvidenceTest {
     void aRecognizedClientStaysSoWhenAPrimaryMovesAway() {
         assertThat(concludes(THIRD, ownSlots(THIRD).limit(2_000))).isTrue();
         var moved = routes(partition -> partition == 0);
-        ownSlots(THIRD).limit(100).forEach(slot -> assertThat(concludes(moved, IntStream.of(slot)))
-                .isTrue());
+        ownSlots(THIRD)
+                .limit(100)
+                .forEach(
+                        slot -> assertThat(concludes(moved, IntStream.of(slot))).isTrue());
     }
 
     /** Whether the evidence is conclusive after any of these slots. */

@@ -27,8 +27,9 @@ class ScanCursorsTest {
             for (var position : List.of(FAR, new Position(3, null, 0), new Position(0, ByteString.EMPTY, 2))) {
                 long cursor = issuer.keep("a", Position.START, position);
                 assertThat(cursor).isStrictlyBetween(0L, 1L << 53);
-                nodes.values().forEach(node -> assertThat(node.find("a", cursor, true))
-                        .isCompletedWithValue(position));
+                nodes.values()
+                        .forEach(
+                                node -> assertThat(node.find("a", cursor, true)).isCompletedWithValue(position));
             }
         }
         assertThat(find("a", 0)).isEqualTo(Position.START);

@@ -44,8 +44,10 @@ class SlowWritesTest extends RedisNodeFixture {
         assertThat(script.getClient()).matches("127.0.0.1:\\d+ culprit");
         assertThat(script.getWaitedFor()).doesNotContain(key);
         var waiters = entriesOf("redis_set", key);
-        assertThat(waiters).hasSizeLessThan(WAITERS / 2).anyMatch(waiter -> waiter.getWaitedFor()
-                .startsWith("script " + sha.substring(0, 8) + " on '" + key + "' ("));
+        assertThat(waiters)
+                .hasSizeLessThan(WAITERS / 2)
+                .anyMatch(waiter ->
+                        waiter.getWaitedFor().startsWith("script " + sha.substring(0, 8) + " on '" + key + "' ("));
         assertThat(waiters.stream()
                         .mapToInt(waiter -> 1 + waiter.getFurtherWaiters())
                         .sum())

@@ -75,9 +75,7 @@ final class Rig {
 
     static Config with(Map<String, Object> settings) {
         return ConfigFactory.parseMap(settings)
-                .withFallback(
-                        ConfigFactory.parseString(
-                                """
+                .withFallback(ConfigFactory.parseString("""
                         pekko.loglevel = WARNING
                         pekko.actor.provider = local
                         pekko.actor.allow-java-serialization = off

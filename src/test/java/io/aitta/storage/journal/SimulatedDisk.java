@@ -350,8 +350,10 @@ public final class SimulatedDisk {
 
         @Override
         public Future<Void> doSaveAsync(SnapshotMetadata metadata, Object snapshot) {
-            return disk.write(null, () -> disk.checkpointsOf(metadata.persistenceId())
-                    .put(metadata.sequenceNr(), SelectedSnapshot.create(metadata, snapshot)));
+            return disk.write(
+                    null,
+                    () -> disk.checkpointsOf(metadata.persistenceId())
+                            .put(metadata.sequenceNr(), SelectedSnapshot.create(metadata, snapshot)));
         }
 
         @Override
@@ -362,9 +364,11 @@ public final class SimulatedDisk {
 
         @Override
         public Future<Void> doDeleteAsync(String persistenceId, SnapshotSelectionCriteria criteria) {
-            return disk.write(null, () -> disk.checkpointsOf(persistenceId)
-                    .headMap(criteria.maxSequenceNr(), true)
-                    .clear());
+            return disk.write(
+                    null,
+                    () -> disk.checkpointsOf(persistenceId)
+                            .headMap(criteria.maxSequenceNr(), true)
+                            .clear());
         }
     }
 }

@@ -96,8 +96,12 @@ class ApplyPropertyTest {
             @ForAll @IntRange(max = 30) int flushAt,
             @ForAll @IntRange(max = 30) int cutAt) {
         var model = new Model();
-        var steady = applyEverywhere(entries, snapshotAt, flushAt, cutAt, (entry, outcomes) -> assertThat(outcomes)
-                .isEqualTo(model.apply(entry)));
+        var steady = applyEverywhere(
+                entries,
+                snapshotAt,
+                flushAt,
+                cutAt,
+                (entry, outcomes) -> assertThat(outcomes).isEqualTo(model.apply(entry)));
         assertThat(readAll(steady, model.now)).isEqualTo(model.readable());
     }
 
@@ -475,9 +479,11 @@ class ApplyPropertyTest {
                                 .setValue(set.getValue())
                                 .setTimeToLiveMillis(set.getTimeToLiveMillis()))
                         .build()),
-                deletes().map(delete -> TransactionOperation.newBuilder()
-                        .setDelete(TransactionOperation.Delete.newBuilder().setKey(delete.getKey()))
-                        .build()));
+                deletes()
+                        .map(delete -> TransactionOperation.newBuilder()
+                                .setDelete(
+                                        TransactionOperation.Delete.newBuilder().setKey(delete.getKey()))
+                                .build()));
     }
 
     private Arbitrary<Compare> compares() {

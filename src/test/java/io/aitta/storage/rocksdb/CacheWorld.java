@@ -536,15 +536,14 @@ final class CacheWorld implements AutoCloseable {
 
         @Override
         void writeBack() throws RocksDBException {
-            var skippedWith =
-                    switch (step) {
-                        case RANGE_DELETION -> Bug.DIRTY_ROWS_SURVIVE_RANGE_DELETION;
-                        case SPLIT -> Bug.DIRTY_ROWS_STAY_WITH_PARENT;
-                        case SNAPSHOT -> Bug.DIRTY_ROWS_SURVIVE_SNAPSHOT;
-                        case FLUSH -> Bug.FLUSH_LEAVES_DIRTY_ROWS;
-                        case VIEW -> Bug.VIEW_LACKS_DIRTY_ROWS;
-                        case WRITE, LOADED, RANGE_LOADED, STREAM_WRITE_BACK -> null;
-                    };
+            var skippedWith = switch (step) {
+                case RANGE_DELETION -> Bug.DIRTY_ROWS_SURVIVE_RANGE_DELETION;
+                case SPLIT -> Bug.DIRTY_ROWS_STAY_WITH_PARENT;
+                case SNAPSHOT -> Bug.DIRTY_ROWS_SURVIVE_SNAPSHOT;
+                case FLUSH -> Bug.FLUSH_LEAVES_DIRTY_ROWS;
+                case VIEW -> Bug.VIEW_LACKS_DIRTY_ROWS;
+                case WRITE, LOADED, RANGE_LOADED, STREAM_WRITE_BACK -> null;
+            };
             if (planted != skippedWith) {
                 super.writeBack();
             }

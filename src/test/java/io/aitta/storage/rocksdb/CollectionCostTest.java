@@ -55,10 +55,7 @@ class CollectionCostTest {
     }
 
     @ParameterizedTest(name = "{0}")
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             list with a backlog | rpush q a b c              | rpush q #; lpop q 1; lrange q 0 -1
             emptied list        | del q                      | rpush q #; lpop q
             stuck active job    | lpush q stuck              | lpush q #; lrem q -1 #
@@ -84,10 +81,7 @@ class CollectionCostTest {
     }
 
     @ParameterizedTest(name = "{0}")
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             rpush | #   | lindex q 5000; lset q 5000 x; lrange q 5000 5009; rpop q 9; lrem q 1 5; ltrim q 999 -999
             sadd  | #   | spop q; srandmember q 9; sadd few 1 2; sinter q few; sdiff few q; sscan q 5000
             zadd  | # # | zadd q 5 x; zrange q -9 -1; zrangebyscore q 5000 inf limit 0 9; zrandmember q; zcount q 0 inf

@@ -94,8 +94,9 @@ class IngestionTest {
         receiver.flush();
         assertThat(files("receiver", ".sst")).hasSize(1);
         try (var restarted = afterPowerCut()) {
-            assertThat(IntStream.range(0, 100)).allSatisfy(i -> assertThat(rows(restarted.replica(P.sibling(i))))
-                    .isEqualTo(rows(small)));
+            assertThat(IntStream.range(0, 100))
+                    .allSatisfy(i ->
+                            assertThat(rows(restarted.replica(P.sibling(i)))).isEqualTo(rows(small)));
         }
     }
 

@@ -185,10 +185,7 @@ class RowCacheTest {
 
     /** In the commands, # stands for a growing number. Without clean ranges, each round opens one iterator or more. */
     @ParameterizedTest(name = "{0}")
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             newest items   | rpush | #   | lpush q #; lrange q 0 9
             leaderboard    | zadd  | # # | zadd q # #; zrevrange q 0 9
             priority queue | zadd  | # # | zadd q # #; zpopmin q
@@ -221,8 +218,9 @@ class RowCacheTest {
         fill(replica, "rpush", "#", 5_000);
         store.flush();
         long before = iteratorsCreated();
-        new Random(1).ints(500, 0, 5_000).forEach(index -> assertThat(lrange(replica, index, index))
-                .containsExactly("" + index));
+        new Random(1)
+                .ints(500, 0, 5_000)
+                .forEach(index -> assertThat(lrange(replica, index, index)).containsExactly("" + index));
         assertThat(iteratorsCreated() - before).isLessThan(550);
     }
 

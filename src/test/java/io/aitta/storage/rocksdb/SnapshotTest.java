@@ -111,9 +111,10 @@ class SnapshotTest {
         apply(from, set("large", new byte[16_000]));
         try (var snapshot = from.view()) {
             var tiny = chunks(snapshot, 1);
-            assertThat(tiny).as("session rows and values").hasSize(50 + 51).allSatisfy(chunk -> assertThat(
-                            Rows.rowsIn(chunk))
-                    .hasSize(1));
+            assertThat(tiny)
+                    .as("session rows and values")
+                    .hasSize(50 + 51)
+                    .allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk)).hasSize(1));
             assertThat(chunks(snapshot, 1 << 20)).hasSize(1);
         }
     }

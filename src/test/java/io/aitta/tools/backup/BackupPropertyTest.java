@@ -159,20 +159,19 @@ class BackupPropertyTest extends BackupFixture {
         var other = key(random);
         var timeToLive = Duration.ofHours(1 + random.nextInt(2 * HOURS_AHEAD));
         boolean isOrdered = ByteString.unsignedLexicographicalComparator().compare(key, other) < 0;
-        var write =
-                switch (random.nextInt(24)) {
-                    case 0, 1 -> table.delete(key);
-                    case 2 -> table.deleteRange(KeyRange.between(key, isOrdered ? other : ByteString.EMPTY));
-                    case 3, 4 -> table.expire(key, timeToLive);
-                    case 5, 6 -> table.persist(key);
-                    case 7, 8, 9, 10, 11 -> table.set(key, other, SetOptions.DEFAULT.expiringAfter(timeToLive));
-                    case 12, 13 -> table.set(key, bytes(random, 40_000));
-                    case 14, 15, 16 -> table.append(key, bytes(random, 20_000));
-                    case 17, 18, 19 ->
-                        table.execute(Element.of("SETRANGE", key, random.nextInt(60_000), other)
-                                .items());
-                    default -> table.set(key, other);
-                };
+        var write = switch (random.nextInt(24)) {
+            case 0, 1 -> table.delete(key);
+            case 2 -> table.deleteRange(KeyRange.between(key, isOrdered ? other : ByteString.EMPTY));
+            case 3, 4 -> table.expire(key, timeToLive);
+            case 5, 6 -> table.persist(key);
+            case 7, 8, 9, 10, 11 -> table.set(key, other, SetOptions.DEFAULT.expiringAfter(timeToLive));
+            case 12, 13 -> table.set(key, bytes(random, 40_000));
+            case 14, 15, 16 -> table.append(key, bytes(random, 20_000));
+            case 17, 18, 19 ->
+                table.execute(Element.of("SETRANGE", key, random.nextInt(60_000), other)
+                        .items());
+            default -> table.set(key, other);
+        };
         write.await();
     }
 

@@ -116,10 +116,13 @@ class ClusterBackupTest {
             run(node, "user revoke app");
             run(node, "set greeting changed");
             var stored = new ClusterFile(dir.resolve("data"));
-            Await.until("the revocation is on disk", TIMEOUT, () -> stored.cachedTopology()
-                    .filter(topology -> topology.lastBackup().isPresent()
-                            && topology.users().isEmpty())
-                    .isPresent());
+            Await.until(
+                    "the revocation is on disk",
+                    TIMEOUT,
+                    () -> stored.cachedTopology()
+                            .filter(topology -> topology.lastBackup().isPresent()
+                                    && topology.users().isEmpty())
+                            .isPresent());
         }
         try (var node =
                 builder.set("aitta.node.force-new-cluster", "on").start().awaitReady(TIMEOUT)) {

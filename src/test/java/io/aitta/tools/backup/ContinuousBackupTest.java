@@ -214,13 +214,12 @@ class ContinuousBackupTest extends BackupFixture {
         var table = aitta.client().table("t");
         int number = random.nextInt(30);
         var key = ByteString.copyFromUtf8("key-" + number);
-        var write =
-                switch (random.nextInt(10)) {
-                    case 0 -> table.deleteRange(KeyRange.between(key, ByteString.copyFromUtf8("key-" + number + "5")));
-                    case 1 -> table.delete(key);
-                    case 2 -> table.expire(key, Duration.ofHours(1 + random.nextInt(5)));
-                    default -> table.append(key, ByteString.copyFromUtf8("-" + random.nextInt()));
-                };
+        var write = switch (random.nextInt(10)) {
+            case 0 -> table.deleteRange(KeyRange.between(key, ByteString.copyFromUtf8("key-" + number + "5")));
+            case 1 -> table.delete(key);
+            case 2 -> table.expire(key, Duration.ofHours(1 + random.nextInt(5)));
+            default -> table.append(key, ByteString.copyFromUtf8("-" + random.nextInt()));
+        };
         write.await();
     }
 

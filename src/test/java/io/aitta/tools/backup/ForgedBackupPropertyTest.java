@@ -245,9 +245,10 @@ class ForgedBackupPropertyTest {
             assertThat(target.content)
                     .as(what)
                     .isEqualTo(own.states().floorEntry(reported).getValue());
-            options.untilMillis().ifPresent(wanted -> assertThat(target.content)
-                    .as(what)
-                    .isEqualTo(own.states().floorEntry(wanted).getValue()));
+            options.untilMillis()
+                    .ifPresent(wanted -> assertThat(target.content)
+                            .as(what)
+                            .isEqualTo(own.states().floorEntry(wanted).getValue()));
         } catch (BackupException rejected) {
             assertThat(target.content).as("%s: %s", what, rejected).isEqualTo(BEFORE);
         }

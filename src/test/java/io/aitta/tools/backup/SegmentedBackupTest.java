@@ -232,8 +232,9 @@ class SegmentedBackupTest extends BackupFixture {
             assertThat(file.segments().get(0).number()).as("the first segment").isZero();
         }
         new Restore(BackupRepository.in(root), target, restoreOptions("default", temporary), now -> {}).run();
-        assertThat(content("copy")).hasSize(40).allSatisfy((key, row) -> assertThat(row.value())
-                .isEqualTo(ByteString.copyFromUtf8("new")));
+        assertThat(content("copy"))
+                .hasSize(40)
+                .allSatisfy((key, row) -> assertThat(row.value()).isEqualTo(ByteString.copyFromUtf8("new")));
     }
 
     private static AittaClient clientOf(AittaNode node) {
@@ -346,8 +347,9 @@ class SegmentedBackupTest extends BackupFixture {
         var request = ReadPartitionRequest.newBuilder().setTable("t").setCursor(ByteString.fromHex(hex));
         try (var stream = new PartitionStream(aitta.client(), request.build())) {
             assertThatThrownBy(() -> stream.next(TIMEOUT))
-                    .isInstanceOfSatisfying(AittaException.class, rejected -> assertThat(rejected.reason())
-                            .isEqualTo(ErrorReason.BAD_CURSOR));
+                    .isInstanceOfSatisfying(
+                            AittaException.class,
+                            rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.BAD_CURSOR));
         }
     }
 

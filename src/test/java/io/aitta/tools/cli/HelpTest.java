@@ -56,10 +56,12 @@ class HelpTest {
         String[] description = command.getCommandSpec().usageMessage().description();
         assertThat(description).isNotEmpty();
         assertThat(description[0]).matches("[A-Z].*\\.").hasSizeLessThan(100);
-        command.getCommandSpec().args().forEach(argument -> assertThat(argument.description())
-                .as(argument.paramLabel())
-                .isNotEmpty()
-                .allMatch(line -> line.matches("(?s).*[.)]")));
+        command.getCommandSpec()
+                .args()
+                .forEach(argument -> assertThat(argument.description())
+                        .as(argument.paramLabel())
+                        .isNotEmpty()
+                        .allMatch(line -> line.matches("(?s).*[.)]")));
     }
 
     @ParameterizedTest
@@ -123,8 +125,10 @@ class HelpTest {
     void listsEveryCommandOnceUnderAHeading() {
         String help = new Shell("127.0.0.1:1").run("--help").out();
         try (var cli = new Cli(io())) {
-            cli.commandLine().getSubcommands().keySet().forEach(name -> assertThat(help)
-                    .containsOnlyOnce("\n  " + name + "  "));
+            cli.commandLine()
+                    .getSubcommands()
+                    .keySet()
+                    .forEach(name -> assertThat(help).containsOnlyOnce("\n  " + name + "  "));
         }
         assertThat(help)
                 .contains("\nKeys:\n  get  ", "\nAliases:\n  move  ", "Alias for 'aitta node remove --drain'.")

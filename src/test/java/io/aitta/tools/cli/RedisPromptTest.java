@@ -9,9 +9,7 @@ class RedisPromptTest extends SingleNodeFixture {
         new Shell(endpoints())
                 .withInput("hset h f 'a b'\nkeys *\nMULTI\nhgetall h\nEXEC\nSET k v\nGET k\nget k\nGET missing\n")
                 .prompt()
-                .prints(
-                        1,
-                        """
+                .prints(1, """
                         (integer) 1
                         1) "h"
                         OK

@@ -36,14 +36,12 @@ class ReplLoopTest extends SingleNodeFixture {
 
     @Test
     void blankLinesAndCommentsAreLeftOutAndQuotesWorkAsInAShell() {
-        var result = shell.withInput(
-                        """
+        var result = shell.withInput("""
                 # a comment
 
                    # another
                 set 'a key' "two words"
-                get a\\ key""")
-                .prompt();
+                get a\\ key""").prompt();
         assertThat(result.out()).isEqualTo("OK\ntwo words\n");
     }
 
@@ -99,8 +97,7 @@ class ReplLoopTest extends SingleNodeFixture {
 
     @Test
     void useSelectsTheTableForLaterCommands() {
-        var result = shell.withInput(
-                        """
+        var result = shell.withInput("""
                 table create orders
                 use orders
                 set a "in orders"
@@ -109,8 +106,7 @@ class ReplLoopTest extends SingleNodeFixture {
                 get a -t default
                 use default -o json
                 get a
-                """)
-                .prompt();
+                """).prompt();
         assertThat(result.out()).endsWith("table orders\nOK\nin orders\n{\"table\":\"default\"}\n");
         assertThat(result.err())
                 .isEqualTo(

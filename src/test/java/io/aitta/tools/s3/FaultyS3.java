@@ -188,35 +188,34 @@ public final class FaultyS3 implements AutoCloseable {
             delayed.remove().run();
         }
         Fault fault = faults.apply(request);
-        byte[] response =
-                switch (fault) {
-                    case NONE -> apply(request, body);
-                    case INTERNAL_ERROR -> error(500, "InternalError");
-                    case SLOW_DOWN -> error(503, "SlowDown");
-                    case DENIED -> error(403, "AccessDenied");
-                    case PROXY_404 -> response(404, "404 page not found");
-                    case PROXY_PAGE -> response(request.method.equals("GET") ? 200 : 502, "<html>Back soon</html>");
-                    case DROPPED, SILENT -> new byte[0];
-                    case CONFLICT -> {
-                        if (request.method.equals("POST")) {
-                            uploads.remove(request.query.get("uploadId"));
-                        }
-                        yield error(409, "ConditionalRequestConflict");
-                    }
-                    case CUT -> {
-                        byte[] whole = apply(request, body);
-                        yield Arrays.copyOf(whole, random.nextInt(whole.length));
-                    }
-                    case CUT_AFTER_HEADERS -> {
-                        byte[] whole = apply(request, body);
-                        int headers = Bytes.indexOf(whole, "\r\n\r\n".getBytes(ISO_8859_1)) + 4;
-                        yield Arrays.copyOf(whole, headers < whole.length ? headers : "HTTP/1.1 200 -\r\n".length());
-                    }
-                    case DELAYED -> {
-                        delayed.add(() -> apply(request, body));
-                        yield response(504, "");
-                    }
-                };
+        byte[] response = switch (fault) {
+            case NONE -> apply(request, body);
+            case INTERNAL_ERROR -> error(500, "InternalError");
+            case SLOW_DOWN -> error(503, "SlowDown");
+            case DENIED -> error(403, "AccessDenied");
+            case PROXY_404 -> response(404, "404 page not found");
+            case PROXY_PAGE -> response(request.method.equals("GET") ? 200 : 502, "<html>Back soon</html>");
+            case DROPPED, SILENT -> new byte[0];
+            case CONFLICT -> {
+                if (request.method.equals("POST")) {
+                    uploads.remove(request.query.get("uploadId"));
+                }
+                yield error(409, "ConditionalRequestConflict");
+            }
+            case CUT -> {
+                byte[] whole = apply(request, body);
+                yield Arrays.copyOf(whole, random.nextInt(whole.length));
+            }
+            case CUT_AFTER_HEADERS -> {
+                byte[] whole = apply(request, body);
+                int headers = Bytes.indexOf(whole, "\r\n\r\n".getBytes(ISO_8859_1)) + 4;
+                yield Arrays.copyOf(whole, headers < whole.length ? headers : "HTTP/1.1 200 -\r\n".length());
+            }
+            case DELAYED -> {
+                delayed.add(() -> apply(request, body));
+                yield response(504, "");
+            }
+        };
         return new Outcome(fault, response);
     }
 

@@ -25,8 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class InstanceRoleTest {
     private static final String VARIABLE = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
-    private static final String CREDENTIALS =
-            """
+    private static final String CREDENTIALS = """
             {"AccessKeyId": "id", "SecretAccessKey": "secret", "Token": "token", "Expiration": "2200-01-01T00:00:00Z"}""";
 
     /** A start asks for each value three times, so this outage fails one start, and delays the next. */

@@ -26,8 +26,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 public final class SeaweedFs implements AutoCloseable {
     public static final String BUCKET = "backups";
 
-    private static final String IDENTITIES =
-            """
+    private static final String IDENTITIES = """
             {"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
                              "credentials": [{"accessKey": "test-key", "secretKey": "test-secret"}]}]}
             """;

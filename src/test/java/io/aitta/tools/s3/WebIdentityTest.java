@@ -25,8 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** One server plays STS and S3. Its credentials are due for renewal at once. */
 class WebIdentityTest {
-    private static final String CREDENTIALS =
-            """
+    private static final String CREDENTIALS = """
             <AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
             <AccessKeyId>id</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
             <SessionToken>session-of-%s</SessionToken><Expiration>%s</Expiration>

@@ -332,8 +332,9 @@ final class PlanWorld {
 
     Map<String, Integer> learners(String table) {
         var counts = new TreeMap<String, Integer>();
-        partitions.get(table).forEach(one -> one.learners()
-                .forEach(node -> counts.merge(node.value(), 1, Integer::sum)));
+        partitions
+                .get(table)
+                .forEach(one -> one.learners().forEach(node -> counts.merge(node.value(), 1, Integer::sum)));
         return counts;
     }
 
@@ -350,24 +351,27 @@ final class PlanWorld {
     @Override
     public String toString() {
         var text = new StringBuilder();
-        nodes.values().forEach(node -> text.append("\n  ")
-                .append(node.id())
-                .append(' ')
-                .append(node.zone())
-                .append(" weight ")
-                .append(node.weight())
-                .append(isUp(node.id()) ? "" : " down")
-                .append(lost.contains(node.id()) ? " lost" : "")
-                .append(' ')
-                .append(node));
+        nodes.values()
+                .forEach(node -> text.append("\n  ")
+                        .append(node.id())
+                        .append(' ')
+                        .append(node.zone())
+                        .append(" weight ")
+                        .append(node.weight())
+                        .append(isUp(node.id()) ? "" : " down")
+                        .append(lost.contains(node.id()) ? " lost" : "")
+                        .append(' ')
+                        .append(node));
         tables.forEach((name, table) -> {
             text.append("\n  ").append(table);
-            partitions.get(name).forEach(one -> text.append("\n    ")
-                    .append(one.voters())
-                    .append(" + ")
-                    .append(one.learners())
-                    .append(" wants ")
-                    .append(one.replicasWanted()));
+            partitions
+                    .get(name)
+                    .forEach(one -> text.append("\n    ")
+                            .append(one.voters())
+                            .append(" + ")
+                            .append(one.learners())
+                            .append(" wants ")
+                            .append(one.replicasWanted()));
         });
         return text.toString();
     }

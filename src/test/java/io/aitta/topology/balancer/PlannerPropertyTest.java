@@ -220,9 +220,12 @@ class PlannerPropertyTest {
             world.change(table, info -> info.withBalanceDue(random.nextBoolean()));
             if (!table.equals("_meta") && random.nextBoolean()) {
                 world.change(table, info -> info.withLearners("z" + random.nextInt(4), 1 + random.nextInt(2)));
-                world.change(table, 0, partition -> partition
-                        .withReplicasWanted(random.nextInt(4))
-                        .withKeepsLearners(random.nextBoolean()));
+                world.change(
+                        table,
+                        0,
+                        partition -> partition
+                                .withReplicasWanted(random.nextInt(4))
+                                .withKeepsLearners(random.nextBoolean()));
             }
         }
         if (random.nextInt(4) == 0) {

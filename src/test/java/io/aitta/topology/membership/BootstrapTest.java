@@ -22,11 +22,14 @@ class BootstrapTest {
     @Test
     void aNewClusterIsBootstrappedWhenNoPresentNodeRemembersOne() {
         var verdict = decide(present("n1", "n2", "n3"), 3, false, said("n1"), said("n2"), said("n3"));
-        assertThat(verdict).isInstanceOfSatisfying(Verdict.CreateCluster.class, found -> assertThat(found.meta())
-                .containsExactlyInAnyOrder(
-                        new MetaMember(new NodeId("n1"), "i-n1"),
-                        new MetaMember(new NodeId("n2"), "i-n2"),
-                        new MetaMember(new NodeId("n3"), "i-n3")));
+        assertThat(verdict)
+                .isInstanceOfSatisfying(
+                        Verdict.CreateCluster.class,
+                        found -> assertThat(found.meta())
+                                .containsExactlyInAnyOrder(
+                                        new MetaMember(new NodeId("n1"), "i-n1"),
+                                        new MetaMember(new NodeId("n2"), "i-n2"),
+                                        new MetaMember(new NodeId("n3"), "i-n3")));
     }
 
     @Test

@@ -162,9 +162,10 @@ final class GroupModel {
         var actions = run.reconciler.decide(
                 topology, upFor(run), Set.of(), ClusterUsage.UNKNOWN, reports, world.now(), world.now() / MILLI);
         change(run, actions.writes());
-        actions.commands().forEach(command -> membersOf(run).stream()
-                .filter(member -> member.machine.id.equals(command.primary()))
-                .forEach(member -> perform(member, command)));
+        actions.commands()
+                .forEach(command -> membersOf(run).stream()
+                        .filter(member -> member.machine.id.equals(command.primary()))
+                        .forEach(member -> perform(member, command)));
     }
 
     /** Gives an admin command to the orchestrator of a node's cluster. Returns whether it has changed the topology. */

@@ -107,14 +107,13 @@ class JoinerSimulationTest {
     })
     void findsAPlantedBug(JoinerBug bug, long knownSeed) {
         plantedBug = bug;
-        Seeds.Run scenario =
-                switch (bug) {
-                    case PARTS_DO_NOT_MERGE -> this::restartsPartitionsAndAWipedDisk;
-                    case FORMER_NODES_DO_NOT_STOP -> this::forcedRecovery;
-                    case SURVIVORS_GET_NO_TOPOLOGY -> this::missedFailover;
-                    case STARVED_NODES_JUDGE -> this::starvation;
-                    default -> seed -> new RegionScenario(seed, bug).run();
-                };
+        Seeds.Run scenario = switch (bug) {
+            case PARTS_DO_NOT_MERGE -> this::restartsPartitionsAndAWipedDisk;
+            case FORMER_NODES_DO_NOT_STOP -> this::forcedRecovery;
+            case SURVIVORS_GET_NO_TOPOLOGY -> this::missedFailover;
+            case STARVED_NODES_JUDGE -> this::starvation;
+            default -> seed -> new RegionScenario(seed, bug).run();
+        };
         Seeds.find(bug, knownSeed, SEEDS_FOR_A_BUG, scenario);
     }
 

@@ -87,9 +87,10 @@ final class Machine {
         if (!hasData()) {
             return;
         }
-        logs.keySet().removeIf(held -> next.partition(held)
-                .filter(partition -> partition.isHeldBy(id))
-                .isEmpty());
+        logs.keySet()
+                .removeIf(held -> next.partition(held)
+                        .filter(partition -> partition.isHeldBy(id))
+                        .isEmpty());
         for (var partition : next.partitionsOn(id)) {
             Log log = logs.computeIfAbsent(partition.id(), any -> new Log());
             if (log.members.equals(Membership.NONE) && partition.initialVoters().contains(id)) {

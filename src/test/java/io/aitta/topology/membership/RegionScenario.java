@@ -196,9 +196,10 @@ final class RegionScenario {
                 .max(Comparator.comparing(Topology::epoch))
                 .orElseThrow();
         var partitions = last.partitionsOf("t").stream().map(PartitionInfo::id).toList();
-        boolean hasEverything = partitions.stream().allMatch(id -> cluster.stream()
-                .anyMatch(machine ->
-                        machine.isListedIn(last) && machine.ends(false).containsKey(id)));
+        boolean hasEverything = partitions.stream()
+                .allMatch(id -> cluster.stream()
+                        .anyMatch(machine ->
+                                machine.isListedIn(last) && machine.ends(false).containsKey(id)));
         List<Run> before = cluster.stream().map(machine -> machine.run).toList();
 
         world.trace("the failover to %s at %s", region, asked);

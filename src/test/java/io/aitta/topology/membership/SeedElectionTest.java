@@ -189,8 +189,10 @@ class SeedElectionTest {
         world.runFor(3);
         assertThat(world.clusters()).containsExactly(Set.of("a"));
         assertThat(world.steps.get("b"))
-                .isInstanceOfSatisfying(Step.Reject.class, reject -> assertThat(reject.message())
-                        .contains("node b belongs to cluster y", "are cluster x", "aitta export"));
+                .isInstanceOfSatisfying(
+                        Step.Reject.class,
+                        reject -> assertThat(reject.message())
+                                .contains("node b belongs to cluster y", "are cluster x", "aitta export"));
     }
 
     @Test

@@ -228,9 +228,10 @@ class MoveStepsTest {
         void theLastVoterIsNeverRemoved() {
             var last = move(Optional.empty(), some("n1"), Role.VOTER, MOVE_CAUSE_MANUAL);
             Next next = next(last, group(P, "n1").learners("n2"));
-            assertThat(next).isInstanceOfSatisfying(Next.End.class, over -> assertThat(
-                            over.end().outcome())
-                    .isEqualTo(Outcome.FAILED));
+            assertThat(next)
+                    .isInstanceOfSatisfying(
+                            Next.End.class,
+                            over -> assertThat(over.end().outcome()).isEqualTo(Outcome.FAILED));
         }
 
         @Test

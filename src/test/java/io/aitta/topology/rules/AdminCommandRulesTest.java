@@ -34,9 +34,11 @@ class AdminCommandRulesTest {
     @Test
     void aCommandForAPartitionResolvesItsPermanentId() {
         assertThat(decide(AdminRequests.preferPrimary("t", 1, N2)))
-                .isInstanceOfSatisfying(Decision.Changed.class, changed -> assertThat(
-                                changed.next().partition(PARTITION).map(PartitionInfo::preferredPrimary))
-                        .contains(N2));
+                .isInstanceOfSatisfying(
+                        Decision.Changed.class,
+                        changed -> assertThat(
+                                        changed.next().partition(PARTITION).map(PartitionInfo::preferredPrimary))
+                                .contains(N2));
     }
 
     @Test

@@ -184,9 +184,13 @@ class ForcedTopologyTest {
         assertThat(forced.sources())
                 .as("seed " + seed)
                 .containsKeys(slots.keySet().toArray(PartitionId[]::new));
-        forced.sources().forEach((id, source) -> assertThat(slots.get(source.partition())
-                        .contains(forced.topology().partition(id).orElseThrow().slots()))
-                .isTrue());
+        forced.sources()
+                .forEach((id, source) -> assertThat(slots.get(source.partition())
+                                .contains(forced.topology()
+                                        .partition(id)
+                                        .orElseThrow()
+                                        .slots()))
+                        .isTrue());
     }
 
     @Test

@@ -523,9 +523,13 @@ class MoveRulesTest {
                 .update(id, partition -> partition.without(id("n1")).withRecovering(true))
                 .build();
         assertThat(TopologyState.decide(begun, recover(List.of("n3"), cluster.upBut("n1"))))
-                .isInstanceOfSatisfying(Decision.Changed.class, changed -> assertThat(
-                                changed.next().partition(id).orElseThrow().voters())
-                        .containsExactly(id("n3")));
+                .isInstanceOfSatisfying(
+                        Decision.Changed.class,
+                        changed -> assertThat(changed.next()
+                                        .partition(id)
+                                        .orElseThrow()
+                                        .voters())
+                                .containsExactly(id("n3")));
     }
 
     @Test

@@ -237,8 +237,9 @@ class RegionRulesTest {
     void aPartitionWhoseMajorityHasSurvivedIsNotForced() {
         var group = Membership.ofVoters(W1, W2, E1);
         Topology last = cluster.topology().toBuilder()
-                .update(t(0), old -> PartitionInfo.bootstrapped(t(0), group.voters())
-                        .withSlots(old.slots()))
+                .update(
+                        t(0),
+                        old -> PartitionInfo.bootstrapped(t(0), group.voters()).withSlots(old.slots()))
                 .build();
         var ends = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, group, null));
         var forced = failOver(last, ends, ends);

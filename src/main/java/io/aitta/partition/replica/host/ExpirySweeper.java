@@ -61,8 +61,10 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
      *     failed
      */
     private record Searched(
-            LocalReplica replica, long dueMillis, @Nullable Long nextMillis, @Nullable Throwable failure)
-            implements Command {}
+            LocalReplica replica,
+            long dueMillis,
+            @Nullable Long nextMillis,
+            @Nullable Throwable failure) implements Command {}
 
     private static final int PARTITIONS_AT_ONCE = 4;
     private static final Duration REQUEST_IDS_INTERVAL = Duration.ofMillis(RequestRows.WINDOW_MILLIS / 10);

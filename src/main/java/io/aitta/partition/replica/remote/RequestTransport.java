@@ -114,8 +114,10 @@ public final class RequestTransport implements ReplicaRefs {
         if (request instanceof Replica.Read read
                 && read.query() instanceof Query.Keys keys
                 && Iterables.all(keys.gets(), get -> Queries.needsOnlyValue(get) || get.hasAttempt())) {
-            network.executeForRequestOf(from, () -> readHere(partition, read, keys)
-                    .ifPresentOrElse(origin::tell, () -> tellActor(partition, read)));
+            network.executeForRequestOf(
+                    from,
+                    () -> readHere(partition, read, keys)
+                            .ifPresentOrElse(origin::tell, () -> tellActor(partition, read)));
         } else {
             tellActor(partition, request);
         }

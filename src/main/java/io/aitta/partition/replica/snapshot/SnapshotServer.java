@@ -80,11 +80,15 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             implements Command {}
 
     private record RowsRead(
-            Transfer transfer, Pull pull, ReplicaStore.@Nullable Chunk rows, @Nullable Throwable failure)
-            implements Command {}
+            Transfer transfer,
+            Pull pull,
+            ReplicaStore.@Nullable Chunk rows,
+            @Nullable Throwable failure) implements Command {}
 
-    private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure)
-            implements Command {}
+    private record HistoryRead(
+            Pull pull,
+            @Nullable List<Entry> entries,
+            @Nullable Throwable failure) implements Command {}
 
     /** The receiver no longer needs the snapshot. A timer sends this too, if the receiver is silent for too long. */
     record Release(long transfer) implements Command {}

@@ -193,9 +193,11 @@ final class ArraySearch {
     }
 
     private static Action arithmetic(Invocation call, BinaryOperator<Operand> operator) {
-        return reduce(call, Operand::parse, operator, result -> result.map(Operand::text)
-                .map(Replies::bulk)
-                .orElse(Replies.NIL));
+        return reduce(
+                call,
+                Operand::parse,
+                operator,
+                result -> result.map(Operand::text).map(Replies::bulk).orElse(Replies.NIL));
     }
 
     /** AND, OR and XOR of AROP. Fractions are truncated, and numbers that do not fit into 64 bits are skipped. */

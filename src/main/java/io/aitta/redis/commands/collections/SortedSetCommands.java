@@ -188,8 +188,10 @@ public final class SortedSetCommands {
     }
 
     private static Action popAny(Invocation call, boolean highest) {
-        return fromFirstSet(call, new MultiPop(Keys.ALL_BUT_LAST.positions(call), highest, 1), pairs -> pairs.get(0)
-                .getElementsList());
+        return fromFirstSet(
+                call,
+                new MultiPop(Keys.ALL_BUT_LAST.positions(call), highest, 1),
+                pairs -> pairs.get(0).getElementsList());
     }
 
     private static Action popMany(Invocation call, int position) {

@@ -117,7 +117,8 @@ public final class JsonReads {
     private static Body multiGet(Invocation call) {
         var path = JsonCall.path(call, call.size() - 1);
         return json -> json.each(
-                call.from(1).subList(0, call.size() - 2), key -> JsonDocument.at(json.keys(), key, json.budget())
+                call.from(1).subList(0, call.size() - 2),
+                key -> JsonDocument.at(json.keys(), key, json.budget())
                         .flatMap(document -> text(json, document, path, Layout.COMPACT))
                         .orElse(Replies.NIL));
     }

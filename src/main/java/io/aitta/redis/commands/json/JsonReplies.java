@@ -42,8 +42,9 @@ final class JsonReplies {
             case ARRAY -> json.each(value.elements(), element -> formatted(json, element, format, layout));
             case OBJECT -> {
                 var map = Replies.map();
-                value.members().forEach((name, member) -> map.addElements(json.hold(Replies.bulk(name)))
-                        .addElements(json.hold(formatted(json, member, format, layout))));
+                value.members()
+                        .forEach((name, member) -> map.addElements(json.hold(Replies.bulk(name)))
+                                .addElements(json.hold(formatted(json, member, format, layout))));
                 yield map.build();
             }
             default -> scalar(value);
@@ -58,8 +59,9 @@ final class JsonReplies {
         var array = Replies.array()
                 .addElements(json.hold(Replies.status(value.type() == JsonValue.Type.ARRAY ? "[" : "{")));
         value.elements().forEach(element -> array.addElements(json.hold(resp(json, element))));
-        value.members().forEach((name, member) -> array.addElements(json.hold(Replies.bulk(name)))
-                .addElements(json.hold(resp(json, member))));
+        value.members()
+                .forEach((name, member) ->
+                        array.addElements(json.hold(Replies.bulk(name))).addElements(json.hold(resp(json, member))));
         return array.build();
     }
 

@@ -135,14 +135,13 @@ final class LuaReplies {
 
     private RedisReply pop(LuaStack stack, int depth) {
         int below = stack.size() - 1;
-        var reply =
-                switch (stack.type(-1)) {
-                    case STRING -> Replies.bulk(UnsafeByteOperations.unsafeWrap(stack.bytes(-1)));
-                    case NUMBER -> Replies.integer((long) stack.number(-1));
-                    case BOOLEAN -> ofBoolean(stack.isTrue(-1));
-                    case TABLE -> depth == MAX_DEPTH ? error("ERR reached lua stack limit") : ofTable(stack, depth + 1);
-                    default -> Replies.NIL;
-                };
+        var reply = switch (stack.type(-1)) {
+            case STRING -> Replies.bulk(UnsafeByteOperations.unsafeWrap(stack.bytes(-1)));
+            case NUMBER -> Replies.integer((long) stack.number(-1));
+            case BOOLEAN -> ofBoolean(stack.isTrue(-1));
+            case TABLE -> depth == MAX_DEPTH ? error("ERR reached lua stack limit") : ofTable(stack, depth + 1);
+            default -> Replies.NIL;
+        };
         stack.resize(below);
         int size = Replies.ELEMENT_BYTES + reply.getText().size();
         keys.hold(size);

@@ -168,12 +168,11 @@ final class ScriptEngine {
         if (sandbox.call()) {
             return replies.pop(stack);
         }
-        String message =
-                switch (stack.type(-1)) {
-                    case STRING, NUMBER -> "ERR " + stack.string(-1);
-                    case TABLE -> stack.get("err") == Type.STRING ? stack.string(-1) : "ERR unknown error";
-                    default -> "ERR " + stack.type(-1);
-                };
+        String message = switch (stack.type(-1)) {
+            case STRING, NUMBER -> "ERR " + stack.string(-1);
+            case TABLE -> stack.get("err") == Type.STRING ? stack.string(-1) : "ERR unknown error";
+            default -> "ERR " + stack.type(-1);
+        };
         return LuaReplies.error(
                 message + " script: " + script.getSha() + ", on @user_script:" + sandbox.errorLine() + ".");
     }
@@ -212,14 +211,11 @@ final class ScriptEngine {
         var command = RedisCommand.newBuilder();
         long bytes = 0;
         for (int i = 1; i <= count; i++) {
-            var argument =
-                    switch (stack.type(i)) {
-                        case STRING ->
-                            UnsafeByteOperations.unsafeWrap(i > 1 ? stack.bytes(i) : lowerCase(stack.bytes(i)));
-                        case NUMBER -> LuaReplies.format(stack.number(i));
-                        default ->
-                            throw new RedisException("ERR Lua redis lib command arguments must be strings or integers");
-                    };
+            var argument = switch (stack.type(i)) {
+                case STRING -> UnsafeByteOperations.unsafeWrap(i > 1 ? stack.bytes(i) : lowerCase(stack.bytes(i)));
+                case NUMBER -> LuaReplies.format(stack.number(i));
+                default -> throw new RedisException("ERR Lua redis lib command arguments must be strings or integers");
+            };
             bytes += argument.size();
             if (bytes > call().maxBytes()) {
                 throw new Limits.Exceeded("the limit of " + call().maxBytes() + " bytes for a command");

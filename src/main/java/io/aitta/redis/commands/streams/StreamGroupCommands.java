@@ -123,13 +123,12 @@ final class StreamGroupCommands {
 
     /** XNACK key group SILENT | FAIL | FATAL IDS count id .. [RETRYCOUNT count] [FORCE] */
     static Action release(Invocation call) {
-        LongUnaryOperator deliveries =
-                switch (call.word(3)) {
-                    case "SILENT" -> before -> Math.max(0, before - 1);
-                    case "FAIL" -> before -> before;
-                    case "FATAL" -> before -> Long.MAX_VALUE;
-                    default -> throw new RedisException("ERR mode must be SILENT, FAIL, or FATAL");
-                };
+        LongUnaryOperator deliveries = switch (call.word(3)) {
+            case "SILENT" -> before -> Math.max(0, before - 1);
+            case "FAIL" -> before -> before;
+            case "FATAL" -> before -> Long.MAX_VALUE;
+            default -> throw new RedisException("ERR mode must be SILENT, FAIL, or FATAL");
+        };
         List<StreamId> ids = List.of();
         boolean isForced = false;
         for (int i = 4; i < call.size(); i++) {

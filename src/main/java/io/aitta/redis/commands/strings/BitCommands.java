@@ -333,8 +333,10 @@ public final class BitCommands {
             int from = index * Chunks.BYTES;
             int to = Math.min(length, from + Chunks.BYTES);
             keys.checkTime();
-            byte[] chunk = combine(operator, call.from(3), key -> StringValue.open(keys, key, 0)
-                    .read(from, to));
+            byte[] chunk = combine(
+                    operator,
+                    call.from(3),
+                    key -> StringValue.open(keys, key, 0).read(from, to));
             StringParts.split(from, UnsafeByteOperations.unsafeWrap(chunk), length)
                     .forEach(part -> result.write(from, part.get(1)));
         }

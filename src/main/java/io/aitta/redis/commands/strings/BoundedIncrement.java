@@ -69,16 +69,15 @@ final class BoundedIncrement implements Action {
     private int readOption(int at) {
         String word = call.word(at);
         int width = word.equals("SATURATE") || word.equals("ENX") || word.equals("PERSIST") ? 1 : 2;
-        String name =
-                switch (word) {
-                    case "BYINT", "BYFLOAT" -> "BY";
-                    case "SATURATE", "ENX", "LBOUND", "UBOUND" -> word;
-                    case "PERSIST" -> "EXPIRY";
-                    default -> {
-                        expiresAtMillis = call.expiryOption(at);
-                        yield "EXPIRY";
-                    }
-                };
+        String name = switch (word) {
+            case "BYINT", "BYFLOAT" -> "BY";
+            case "SATURATE", "ENX", "LBOUND", "UBOUND" -> word;
+            case "PERSIST" -> "EXPIRY";
+            default -> {
+                expiresAtMillis = call.expiryOption(at);
+                yield "EXPIRY";
+            }
+        };
         require(options.put(name, at) == null && at + width <= call.size(), "syntax error");
         return width;
     }

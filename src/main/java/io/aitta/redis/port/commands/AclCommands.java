@@ -170,13 +170,12 @@ public final class AclCommands {
         static Rules of(Grant grant, User user) {
             String pattern = KeyPrefixes.prefixText(grant.keyPrefix()) + "*";
             boolean mayFlush = grant.keyPrefix().isEmpty() && !user.getNoFlush();
-            String commands =
-                    switch (grant.role()) {
-                        case MONITOR -> "+@all -@admin -@write -@read -@pubsub";
-                        case READ_ONLY -> "+@all -@admin -@write";
-                        case READ_WRITE -> "+@all -@admin" + (mayFlush ? "" : " -flushall -flushdb");
-                        case ADMIN -> "+@all";
-                    };
+            String commands = switch (grant.role()) {
+                case MONITOR -> "+@all -@admin -@write -@read -@pubsub";
+                case READ_ONLY -> "+@all -@admin -@write";
+                case READ_WRITE -> "+@all -@admin" + (mayFlush ? "" : " -flushall -flushdb");
+                case ADMIN -> "+@all";
+            };
             if (grant.role() == Role.MONITOR) {
                 return new Rules(grant.tables(), "", "", commands);
             }

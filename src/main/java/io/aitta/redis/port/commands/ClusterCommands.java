@@ -42,22 +42,19 @@ public final class ClusterCommands {
                 request.client.table(),
                 request.client.isExternal);
         String self = services.node().self().value();
-        Reply reply =
-                switch (subcommand) {
-                    case "SLOTS" ->
-                        Reply.of(view.ranges().stream()
-                                .map(ClusterCommands::slots)
-                                .toList());
-                    case "SHARDS" ->
-                        Reply.of(view.members().stream()
-                                .filter(member -> view.masterOf(member).equals(member))
-                                .map(member -> shard(view, member))
-                                .toList());
-                    case "NODES" -> Reply.bulk(nodes(view, self));
-                    case "INFO" -> Reply.bulk(info(view, request));
-                    case "MYID" -> Reply.bulk(ClusterView.nameOf(self));
-                    default -> throw request.unknownSubcommand();
-                };
+        Reply reply = switch (subcommand) {
+            case "SLOTS" ->
+                Reply.of(view.ranges().stream().map(ClusterCommands::slots).toList());
+            case "SHARDS" ->
+                Reply.of(view.members().stream()
+                        .filter(member -> view.masterOf(member).equals(member))
+                        .map(member -> shard(view, member))
+                        .toList());
+            case "NODES" -> Reply.bulk(nodes(view, self));
+            case "INFO" -> Reply.bulk(info(view, request));
+            case "MYID" -> Reply.bulk(ClusterView.nameOf(self));
+            default -> throw request.unknownSubcommand();
+        };
         request.requireSize(2);
         if (CLUSTER_MODE_SUBCOMMANDS.contains(subcommand)) {
             request.client.setFollowsRedirects(true);

@@ -157,13 +157,12 @@ public final class PubSubCommands {
      * a slow pattern would delay the messages of all nodes. The client's node applies the full pattern.
      */
     public static RedisReply respond(Call call) {
-        var kind =
-                switch (call.word(1)) {
-                    case "CHANNELS" -> Kind.CHANNEL;
-                    case "SHARDCHANNELS" -> Kind.SHARD;
-                    case "NUMPAT" -> Kind.PATTERN;
-                    default -> throw call.unknownSubcommand();
-                };
+        var kind = switch (call.word(1)) {
+            case "CHANNELS" -> Kind.CHANNEL;
+            case "SHARDCHANNELS" -> Kind.SHARD;
+            case "NUMPAT" -> Kind.PATTERN;
+            default -> throw call.unknownSubcommand();
+        };
         var pattern = call.size() == 3 ? new Glob(call.bytes(2).toByteArray()) : Glob.ALL;
         var prefix = pattern.literalPrefix();
         return Replies.bulks(call.services

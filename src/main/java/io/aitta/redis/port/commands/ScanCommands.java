@@ -116,16 +116,17 @@ public final class ScanCommands {
         var matcher = options.limitedMatcher();
         var pages = new AtomicInteger();
         var found = new ArrayList<ByteString>();
-        return repeatWhile(() -> !walk.hasEnded() && left.get() > 0 && pages.getAndIncrement() < MAX_PAGES, () -> read(
-                                request, walk, skipsKeys ? MAX_ROWS : left.get())
-                        .thenAccept(rows -> {
-                            left.addAndGet(-rows.size());
-                            rows.stream()
-                                    .filter(row -> readable.includes(row.key())
-                                            && matcher.test(row.key())
-                                            && hasWantedType(row, options))
-                                    .forEach(row -> collect(request, row.key(), found));
-                        }))
+        return repeatWhile(
+                        () -> !walk.hasEnded() && left.get() > 0 && pages.getAndIncrement() < MAX_PAGES,
+                        () -> read(request, walk, skipsKeys ? MAX_ROWS : left.get())
+                                .thenAccept(rows -> {
+                                    left.addAndGet(-rows.size());
+                                    rows.stream()
+                                            .filter(row -> readable.includes(row.key())
+                                                    && matcher.test(row.key())
+                                                    && hasWantedType(row, options))
+                                            .forEach(row -> collect(request, row.key(), found));
+                                }))
                 .thenApply(done -> {
                     var next = walk.hasEnded()
                             ? Position.START
@@ -147,8 +148,9 @@ public final class ScanCommands {
     static CompletableFuture<Void> visitAll(
             Request request, ReadLevel level, KeySpan span, Consumer<List<Row>> visitor) {
         var walk = TableScan.ofKeysInSnapshots(reader(request, level), span);
-        return repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
-                        .thenAccept(visitor))
+        return repeatWhile(
+                        () -> !walk.hasEnded(),
+                        () -> read(request, walk, MAX_ROWS).thenAccept(visitor))
                 .whenComplete((done, failure) -> walk.releaseSnapshots());
     }
 

@@ -54,8 +54,9 @@ public final class Sentinel {
     /** Publishes +switch-master to this node's subscribers, for each master that has changed since the last call. */
     public synchronized void announce() {
         var routing = tables.now();
-        announced.keySet().removeIf(known -> MasterName.find(routing, known.name())
-                .isEmpty());
+        announced
+                .keySet()
+                .removeIf(known -> MasterName.find(routing, known.name()).isEmpty());
         MasterName.all(routing).forEach(name -> {
             announce(routing, new Audience(name, false));
             announce(routing, new Audience(name, true));

@@ -218,8 +218,9 @@ public final class ServerCommands {
                 .setValue(isCapacity ? Long.toString(value) : value < 0 ? "off" : value + " us")
                 .build();
         var services = request.services;
-        return () -> services.admin().setSetting(set).thenRun(() -> services.permissions()
-                .auditChange(request, AuditLog.text(set)));
+        return () -> services.admin()
+                .setSetting(set)
+                .thenRun(() -> services.permissions().auditChange(request, AuditLog.text(set)));
     }
 
     private static Supplier<CompletionStage<?>> keyspaceEventsChange(Request request, String flags) {

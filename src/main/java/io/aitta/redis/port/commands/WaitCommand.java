@@ -120,11 +120,11 @@ public final class WaitCommand {
         var indexOnly = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);
         return CompletableFuture.allOf(IntStream.range(0, targets.length)
                 .filter(i -> targets[i] == UNKNOWN)
-                .mapToObj(
-                        i -> access.changes(partitions.get(i), indexOnly, ReadLevel.STRONG, request.services.deadline())
-                                .thenAccept(reply -> targets[i] =
-                                        reply instanceof ChangesReply.RetainedRange kept ? kept.index() : UNKNOWN)
-                                .toCompletableFuture())
+                .mapToObj(i -> access.changes(
+                                partitions.get(i), indexOnly, ReadLevel.STRONG, request.services.deadline())
+                        .thenAccept(reply ->
+                                targets[i] = reply instanceof ChangesReply.RetainedRange kept ? kept.index() : UNKNOWN)
+                        .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }
 

@@ -101,8 +101,9 @@ final class Results {
         /** The properties of a row, as a map. */
         RedisReply properties(Columns columns, Row row) {
             var map = Replies.map();
-            columns.forEachShown(row, (name, value) -> map.addElements(charge(Replies.bulk(name)))
-                    .addElements(charge(value.toReply())));
+            columns.forEachShown(
+                    row,
+                    (name, value) -> map.addElements(charge(Replies.bulk(name))).addElements(charge(value.toReply())));
             // The map itself, and in RESP3 the result around it.
             charge(Replies.array(EMPTY, EMPTY));
             return map.build();

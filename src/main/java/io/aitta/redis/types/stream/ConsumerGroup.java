@@ -191,7 +191,8 @@ public final class ConsumerGroup {
 
     public Optional<Member> consumer(ByteString consumer) {
         return Optional.ofNullable(openMembers.computeIfAbsent(
-                consumer, absent -> rows.get(prefix("c").concat(consumer))
+                consumer,
+                absent -> rows.get(prefix("c").concat(consumer))
                         .map(row -> new Member(consumer, row))
                         .orElse(null)));
     }

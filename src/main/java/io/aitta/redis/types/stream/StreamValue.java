@@ -292,9 +292,11 @@ public final class StreamValue {
 
     /** Opens a group; empty if it does not exist. {@link #save} also saves the changes that are made to the group. */
     public Optional<ConsumerGroup> group(ByteString name) {
-        return Optional.ofNullable(openGroups.computeIfAbsent(name, absent -> rows.get(GROUPS.concat(name))
-                .map(row -> new ConsumerGroup(this, name, row))
-                .orElse(null)));
+        return Optional.ofNullable(openGroups.computeIfAbsent(
+                name,
+                absent -> rows.get(GROUPS.concat(name))
+                        .map(row -> new ConsumerGroup(this, name, row))
+                        .orElse(null)));
     }
 
     /** Opens all groups. The list is cached, so it must not be used by commands that create or destroy groups. */

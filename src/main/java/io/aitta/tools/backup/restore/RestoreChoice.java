@@ -72,8 +72,9 @@ record RestoreChoice(
         options.partitions().ifPresent(count -> text.append(" --partitions ").append(count));
         options.number().ifPresent(number -> text.append(" --until ").append(number));
         options.untilMillis().ifPresent(millis -> text.append(" --until ").append(Instant.ofEpochMilli(millis)));
-        options.batch().ifPresent(batch -> text.append(options.untilMillis().isPresent() ? "@" : " --until batch:")
-                .append(batch));
+        options.batch()
+                .ifPresent(batch -> text.append(options.untilMillis().isPresent() ? "@" : " --until batch:")
+                        .append(batch));
         return text.toString();
     }
 

@@ -175,9 +175,10 @@ public final class RestoreDrill {
                         .filter(span -> header.sequence() > span.end().batch() + 1)
                         .isPresent();
         return hasCaughtUp
-                || full.tables().stream().allMatch(table -> staged.table(table)
-                        .filter(logged -> logged.reaches(table))
-                        .isPresent());
+                || full.tables().stream()
+                        .allMatch(table -> staged.table(table)
+                                .filter(logged -> logged.reaches(table))
+                                .isPresent());
     }
 
     private void compare(List<Part> parts, Manifest base, Manifest full, TableBackup table) throws IOException {

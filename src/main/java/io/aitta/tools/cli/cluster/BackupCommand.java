@@ -434,8 +434,7 @@ final class BackupCommand extends CommandGroup {
     @Command(
             name = "describe",
             description = {"Shows the content of a backup, table by table.", "This needs no cluster.", S3_HELP},
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"number","cluster","users","scripts","settings",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
             "sharded","replicas","events","bytes","files":[{"partition","slots","index",\
             "timestamp_millis","events","bytes","crc32c","segments":[{"number","changes","events","bytes",\

@@ -32,8 +32,7 @@ import picocli.CommandLine.Option;
                     + "that table is searched. This needs no cluster, and reads all changes of the period.",
             BackupCommand.S3_HELP
         },
-        footerHeading =
-                """
+        footerHeading = """
         JSON: {"from_millis","to_millis","findings":[{"millis","table","kind","restore_until","keys","from","to"}]}
         """,
         footer = {
@@ -70,10 +69,12 @@ final class BackupSearchCommand extends BackupCommand.BackupFilesCommand {
         var result = new LogSearch(backups, query, this::warn)
                 .run()
                 .orElseThrow(() -> BackupCommand.noContinuousBackup(backups, tableOption()));
-        return print(() -> text(result), () -> Json.object()
-                .put("from_millis", result.fromMillis())
-                .put("to_millis", result.toMillis())
-                .set("findings", Json.array(result.findings(), BackupSearchCommand::json)));
+        return print(
+                () -> text(result),
+                () -> Json.object()
+                        .put("from_millis", result.fromMillis())
+                        .put("to_millis", result.toMillis())
+                        .set("findings", Json.array(result.findings(), BackupSearchCommand::json)));
     }
 
     private static OptionalLong millis(String option, @Nullable String time) {

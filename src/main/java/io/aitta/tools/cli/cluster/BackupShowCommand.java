@@ -22,8 +22,7 @@ import picocli.CommandLine.Command;
                     + "the files.",
             BackupCommand.S3_HELP
         },
-        footerHeading =
-                """
+        footerHeading = """
         JSON: {"ranges":[{"from_millis","to_millis","batch"}],"last_batch_millis","behind":{TABLE:MILLIS},"awaits_full_backup","awaited_copies":[TABLE]}
         """,
         footer = {"  aitta backup show s3://backups/shop", "  aitta backup show /backups/shop --table users"})

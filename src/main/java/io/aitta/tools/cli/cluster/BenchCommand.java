@@ -51,8 +51,7 @@ import picocli.CommandLine.TypeConversionException;
             "The table is 'bench' unless -t names another. It is created if it does not exist, and kept "
                     + "afterwards. Ctrl-C stops the run and prints the result so far."
         },
-        footerHeading =
-                """
+        footerHeading = """
         With --verify, exit code 4 also means that a value was wrong or lost.
 
         JSON: {"workload","distribution","transport","table","clients","batch","multi","keys",

@@ -28,10 +28,12 @@ final class CrossPartitionReport {
                         .column("TURNS", table -> table.getCrossPartition().getTurns())
                         .column("MEAN TURN MS", table -> meanTurn(table.getCrossPartition()))
                         .column("LOCK WAITS", table -> table.getCrossPartition().getLockWaits())
-                        .column("MOST FREQUENT", table -> table.getCrossPartition().getCausesList().stream()
-                                .map(CrossPartitionCause::getName)
-                                .findFirst()
-                                .orElse(""))
+                        .column(
+                                "MOST FREQUENT",
+                                table -> table.getCrossPartition().getCausesList().stream()
+                                        .map(CrossPartitionCause::getName)
+                                        .findFirst()
+                                        .orElse(""))
                         .of(tables);
     }
 

@@ -59,8 +59,10 @@ final class InfoCommand extends AdminCliCommand {
     }
 
     private GetInfoResponse fetch(GetInfoRequest request) {
-        return MajorityView.fetch(this, admin -> admin.getInfo(request), info -> !info.getMinorityWarning()
-                .isEmpty());
+        return MajorityView.fetch(
+                this,
+                admin -> admin.getInfo(request),
+                info -> !info.getMinorityWarning().isEmpty());
     }
 
     private static String text(GetInfoResponse info) {

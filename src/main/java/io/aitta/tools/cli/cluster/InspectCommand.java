@@ -81,8 +81,7 @@ final class InspectCommand extends CommandGroup {
                 "--partition and --from also print the entries, with the sizes of values only.",
                 "A binlog in PostgreSQL is not checked: PostgreSQL has its own tools."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"sound","binlogs":[{"partition","rows","log_last",..}],"problems":[{"partition","where","what"}],
                   "entries":[{"partition","row","index","term","kind","what":[..]}]}
             """,
@@ -173,8 +172,7 @@ final class InspectCommand extends CommandGroup {
                         + "index. Nothing is written. The exit code is 0 if there is no corruption, 1 if there is, and 3 "
                         + "if a running node uses the directory."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"sound","replicas":[{"partition","applied","values",..}],"problems":[{"partition","where","what"}],
                   "problems_left_out"}
             """,
@@ -184,9 +182,11 @@ final class InspectCommand extends CommandGroup {
         boolean inspect(StoppedNode node) {
             StoreReport report = Inspection.store(node);
             String sound = report.replicas().size() + " replicas";
-            print(() -> text(report) + verdict(report.problems(), report.problemsLeftOut(), sound), () -> Json.object()
-                    .put("sound", report.problems().isEmpty())
-                    .setAll(Json.of(report)));
+            print(
+                    () -> text(report) + verdict(report.problems(), report.problemsLeftOut(), sound),
+                    () -> Json.object()
+                            .put("sound", report.problems().isEmpty())
+                            .setAll(Json.of(report)));
             return report.problems().isEmpty();
         }
 

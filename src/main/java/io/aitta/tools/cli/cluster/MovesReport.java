@@ -161,9 +161,10 @@ final class MovesReport {
     /** Returns the table of planned transfers and moves, and the state of the balance; empty if there are neither. */
     static String plan(RebalanceResponse plan) {
         var changes = Stream.concat(
-                        plan.getTransfersList().stream().map(transfer -> transfer.toBuilder()
-                                .setFrom("primary " + transfer.getFrom())
-                                .build()),
+                        plan.getTransfersList().stream()
+                                .map(transfer -> transfer.toBuilder()
+                                        .setFrom("primary " + transfer.getFrom())
+                                        .build()),
                         plan.getMovesList().stream())
                 .toList();
         String table = changes.isEmpty()

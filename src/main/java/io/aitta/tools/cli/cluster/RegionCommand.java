@@ -55,8 +55,7 @@ final class RegionCommand extends CommandGroup {
                         + "the oldest write that a learner there has not acknowledged. The row of _meta is for the cluster: "
                         + "the topology, the orchestrator and new tables."
             },
-            footerHeading =
-                    """
+            footerHeading = """
                     JSON: {"regions":[{"region","nodes","up","primaries","voters","learners","lag_millis"}],
                       "tables":[{"table","voter_zones","primary_zones","learners"}]}
                     """,
@@ -137,9 +136,11 @@ final class RegionCommand extends CommandGroup {
                                             ? "anywhere"
                                             : String.join(",", table.voterZones()))
                             .column("PRIMARIES", table -> String.join(",", table.primaryZones()))
-                            .column("LEARNERS", table -> table.learners().entrySet().stream()
-                                    .map(zone -> zone.getKey() + "=" + zone.getValue())
-                                    .collect(Collectors.joining(",")))
+                            .column(
+                                    "LEARNERS",
+                                    table -> table.learners().entrySet().stream()
+                                            .map(zone -> zone.getKey() + "=" + zone.getValue())
+                                            .collect(Collectors.joining(",")))
                             .of(listing.tables());
         }
     }

@@ -47,8 +47,7 @@ import picocli.CommandLine.Parameters;
             "At the end, the command waits until the search indexes are built. A warning names whatever is left out or kept.",
             BackupCommand.S3_HELP
         },
-        footerHeading =
-                """
+        footerHeading = """
         JSON: {"number","started_millis","log_until_millis","rows","bytes","expired":0,"replaced_earlier","scripts","users","users_left_out","settings_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,

@@ -38,8 +38,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
     /**
      * Shown before a split. These differences are inherent in independent partitions, so the operator must accept them.
      */
-    static final String DIFFERENCES =
-            """
+    static final String DIFFERENCES = """
             A split table differs from a single Redis in these ways, without an error:
             - Clocks: TIME in scripts, stream ids and expiry follow each partition's clock.
             - Keyspace notifications are in order only within a partition.

@@ -57,14 +57,12 @@ final class TopCommand extends AdminCliCommand {
     @Override
     int execute() {
         Numbers.checkWithin("--limit", limit, 1, 100);
-        var order =
-                switch (by) {
-                    case "requests" -> TopOrder.TOP_ORDER_REQUESTS;
-                    case "bytes" -> TopOrder.TOP_ORDER_BYTES;
-                    case "time" -> TopOrder.TOP_ORDER_TIME;
-                    default ->
-                        throw CommandException.badInput("--by must be requests, bytes or time, not " + Text.quote(by));
-                };
+        var order = switch (by) {
+            case "requests" -> TopOrder.TOP_ORDER_REQUESTS;
+            case "bytes" -> TopOrder.TOP_ORDER_BYTES;
+            case "time" -> TopOrder.TOP_ORDER_TIME;
+            default -> throw CommandException.badInput("--by must be requests, bytes or time, not " + Text.quote(by));
+        };
         var request = GetTopRequest.newBuilder()
                 .setTable(tableOption().orElse(""))
                 .setNode(node == null ? "" : node)

@@ -176,8 +176,11 @@ final class UserCommand extends CommandGroup {
                         "created",
                         admin().createUser(request.setCertificate(certificate).build()));
             }
-            return issueToken("created", (hash, expires) -> admin().createUser(
-                            request.setTokenHash(hash).setExpiresMillis(expires).build()));
+            return issueToken(
+                    "created",
+                    (hash, expires) -> admin().createUser(request.setTokenHash(hash)
+                            .setExpiresMillis(expires)
+                            .build()));
         }
     }
 

@@ -41,8 +41,7 @@ import picocli.CommandLine.Command;
                     + "cluster is healthy by then, and 1 if not. The command keeps trying while the cluster cannot be "
                     + "reached, and prints on stderr what is missing."
         },
-        footerHeading =
-                """
+        footerHeading = """
         JSON: {"healthy","epoch","partitions","problems":[..],"absent_zones":[..]};
               partitions: with the internal ones; problems: sentences, as of the last check
         """,

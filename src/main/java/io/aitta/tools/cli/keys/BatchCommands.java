@@ -43,8 +43,7 @@ final class BatchCommands {
                         + "is removed and the exit code is 1. --previous prints the old value in a second line: "
                         + "'previous: VALUE', escaped as by mget, or 'previous (none)'."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"deletes":[{"key","existed"} or {"key","error":{"kind","reason","message"}}]}
                   with a condition or --previous: {"key","applied","existed","version",
                    "previous":null or {"value","encoding","version","remaining_millis"}}
@@ -140,8 +139,7 @@ final class BatchCommands {
                         + "'KEY (not found)', without a tab. A backslash, tab, newline or carriage return is escaped "
                         + "as \\\\, \\t, \\n or \\r. For the exact bytes use --hex or -o json."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"reads":[{"key","found","value","encoding","version","remaining_millis"}
                             or {"key","error":{"kind","reason","message"}}]}
             """,
@@ -191,8 +189,7 @@ final class BatchCommands {
                         + "succeed: stderr names those that failed, and the exit code is that of the worst "
                         + "failure."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"writes":[{"key","version"} or {"key","error":{"kind","reason","message"}}]}
                   with --ack fast "sent" in place of "version"
             """,
@@ -251,8 +248,7 @@ final class BatchCommands {
                 "Prints the number of keys that existed. Some removals may fail while others succeed: "
                         + "stderr names those that failed. If a key does not exist, the exit code is 1."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"deletes":[{"key","existed"} or {"key","error":{"kind","reason","message"}}]}
                   with --ack fast "sent" in place of "existed"
             """,

@@ -66,8 +66,7 @@ public final class KeyCommands {
                 "Prints the value of a key: a string or a JSON document.",
                 "A newline follows the value. Without --consistency, the table's default consistency applies."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"key","found","value","encoding":"utf-8"|"hex"|"base64","version",
                    "remaining_millis"}; the last only if the key expires. A document has
                    "type":"ReJSON-RL" instead of the last two
@@ -144,8 +143,7 @@ public final class KeyCommands {
                 "If a condition does not hold, nothing is written and the exit code is 1. --previous prints "
                         + "the old value in a second line: 'previous: VALUE', escaped as by mget, or 'previous (none)'."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: {"key","applied","version",
                    "previous":null or {"value","encoding","version","remaining_millis"}}
                   "version" is the key's now; with --ack fast only {"key","sent"}

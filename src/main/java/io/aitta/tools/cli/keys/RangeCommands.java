@@ -39,8 +39,7 @@ final class RangeCommands {
                 "--page prints one page, and a cursor on stderr. To get the next page, run the command again "
                         + "with --cursor and the same range, within 30 s unless --relaxed is given."
             },
-            footerHeading =
-                    """
+            footerHeading = """
             JSON: a line for each key: {"key","value","encoding","version","remaining_millis"};
                   without value and encoding with --keys-only;
                   a key that is not UTF-8 is in base64, with "key_encoding":"base64";

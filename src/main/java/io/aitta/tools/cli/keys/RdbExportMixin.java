@@ -74,15 +74,13 @@ final class RdbExportMixin {
         if (!onError.equals("stop") && !onError.equals("skip")) {
             throw CommandException.badInput("--on-error is stop or skip, not " + Text.quote(onError));
         }
-        var dialect =
-                switch (target) {
-                    case "redis" -> Dialect.REDIS;
-                    case "redis-7" -> Dialect.REDIS_7;
-                    case "valkey" -> Dialect.VALKEY;
-                    default ->
-                        throw CommandException.badInput(
-                                "--target is redis, redis-7 or valkey, not " + Text.quote(target));
-                };
+        var dialect = switch (target) {
+            case "redis" -> Dialect.REDIS;
+            case "redis-7" -> Dialect.REDIS_7;
+            case "valkey" -> Dialect.VALKEY;
+            default ->
+                throw CommandException.badInput("--target is redis, redis-7 or valkey, not " + Text.quote(target));
+        };
         var plan = new RdbExport.Plan(
                 file(transfer, overwrite), databases(), isWanted, dialect, overwrite, transfer.resume());
         var source = BackupSource.of(command().client(), command().settings().timeout());

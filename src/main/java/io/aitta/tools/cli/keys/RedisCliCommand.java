@@ -24,8 +24,7 @@ import picocli.CommandLine.Parameters;
                     + "Options go before the command. "
                     + "The default --timeout is 15s, because a command or script may run for 5s."
         },
-        footerHeading =
-                """
+        footerHeading = """
             JSON: {"reply"}: null, a number, a string, an array, {"error"} or, for bytes that are not UTF-8,
                   {"value","encoding"}
             """,

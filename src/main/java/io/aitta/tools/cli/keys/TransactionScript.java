@@ -93,16 +93,14 @@ final class TransactionScript {
     private void condition(String line) {
         List<String> words = ShellWords.split(line);
         String kind = words.isEmpty() ? "" : words.get(0);
-        Condition condition =
-                switch (kind + words.size()) {
-                    case "absent2" -> Condition.absent();
-                    case "present2" -> Condition.present();
-                    case "version3" -> ConditionMixin.version(number("a version", words.get(2)));
-                    case "value3" -> Condition.hasValue(words.get(2));
-                    default ->
-                        throw CommandException.badInput(
-                                Text.quote(line) + " is no condition; conditions are " + CONDITIONS);
-                };
+        Condition condition = switch (kind + words.size()) {
+            case "absent2" -> Condition.absent();
+            case "present2" -> Condition.present();
+            case "version3" -> ConditionMixin.version(number("a version", words.get(2)));
+            case "value3" -> Condition.hasValue(words.get(2));
+            default ->
+                throw CommandException.badInput(Text.quote(line) + " is no condition; conditions are " + CONDITIONS);
+        };
         when(words.get(1), condition);
     }
 
@@ -132,21 +130,19 @@ final class TransactionScript {
         ByteString key = words.size() < 2 ? ByteString.EMPTY : words.get(1);
         ByteString last = words.isEmpty() ? ByteString.EMPTY : words.get(words.size() - 1);
         boolean expires = words.size() == 5 && words.get(3).toStringUtf8().equals("--ttl");
-        Operation operation =
-                switch (verb + (expires ? " --ttl" : words.size())) {
-                    case "get2" -> Operation.get(key);
-                    case "set3" -> Operation.set(key, last);
-                    case "set --ttl" -> Operation.set(key, words.get(2), Durations.parsePositive(last.toStringUtf8()));
-                    case "del2" -> Operation.delete(key);
-                    case "append3" -> Operation.append(key, last);
-                    case "incr2" -> Operation.increment(key, 1);
-                    case "incr3" -> Operation.increment(key, number("an amount", last.toStringUtf8()));
-                    case "expire3" -> Operation.expire(key, Durations.parsePositive(last.toStringUtf8()));
-                    case "persist2" -> Operation.persist(key);
-                    default ->
-                        throw CommandException.badInput(
-                                Text.quote(text) + " is no operation; operations are " + OPERATIONS);
-                };
+        Operation operation = switch (verb + (expires ? " --ttl" : words.size())) {
+            case "get2" -> Operation.get(key);
+            case "set3" -> Operation.set(key, last);
+            case "set --ttl" -> Operation.set(key, words.get(2), Durations.parsePositive(last.toStringUtf8()));
+            case "del2" -> Operation.delete(key);
+            case "append3" -> Operation.append(key, last);
+            case "incr2" -> Operation.increment(key, 1);
+            case "incr3" -> Operation.increment(key, number("an amount", last.toStringUtf8()));
+            case "expire3" -> Operation.expire(key, Durations.parsePositive(last.toStringUtf8()));
+            case "persist2" -> Operation.persist(key);
+            default ->
+                throw CommandException.badInput(Text.quote(text) + " is no operation; operations are " + OPERATIONS);
+        };
         return new Step(verb, key.toStringUtf8(), operation);
     }
 
@@ -193,22 +189,18 @@ final class TransactionScript {
             throw CommandException.badInput(
                     "a condition has one of \"exists\", \"version\" and \"value\", not " + node);
         }
-        Condition condition =
-                switch (kinds.get(0)) {
-                    case "exists" ->
-                        field(node, "exists", JsonNode::isBoolean, "true or false")
-                                        .booleanValue()
-                                ? Condition.present()
-                                : Condition.absent();
-                    case "version" ->
-                        ConditionMixin.version(
-                                node.get("version").isTextual()
-                                        ? number(
-                                                "\"version\"",
-                                                node.get("version").textValue())
-                                        : number(node, "version"));
-                    default -> Condition.hasValue(value(node));
-                };
+        Condition condition = switch (kinds.get(0)) {
+            case "exists" ->
+                field(node, "exists", JsonNode::isBoolean, "true or false").booleanValue()
+                        ? Condition.present()
+                        : Condition.absent();
+            case "version" ->
+                ConditionMixin.version(
+                        node.get("version").isTextual()
+                                ? number("\"version\"", node.get("version").textValue())
+                                : number(node, "version"));
+            default -> Condition.hasValue(value(node));
+        };
         when(text(node, "key"), condition);
     }
 

@@ -43,8 +43,7 @@ import picocli.CommandLine.Parameters;
                     + "name and key, a tab, and the value (get), length (append), number (incr) or OK; or '(not "
                     + "found)' without a tab. The exit code is 1 if a condition did not hold."
         },
-        footerHeading =
-                """
+        footerHeading = """
         JSON: {"succeeded","version","results":[{"op","key",..}]}, where .. is of
               get: "found","value","encoding","version","remaining_millis"; incr: "value","version";
               append: "length","version"; del: "existed"; others: "existed","version"

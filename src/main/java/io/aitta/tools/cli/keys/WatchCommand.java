@@ -39,8 +39,7 @@ import picocli.CommandLine.Parameters;
                     + "changes. A token that is too old is rejected, and the error has the oldest one that works. "
                     + "Tokens of another cluster are rejected, even if this one was restored from its backup."
         },
-        footerHeading =
-                """
+        footerHeading = """
         JSON: a line for each change: {"kind","key","key_encoding","value","encoding","version","expires_at_millis",
           "to","first_slot","last_slot","timestamp_millis","partition","index","token"}, those that apply;
           a collection also has "type", "command" and "fields":[[name, value or null]];
@@ -169,9 +168,10 @@ final class WatchCommand extends CliCommand {
             var fields = json.put("type", ValueTypes.name(change.type()))
                     .put("command", change.command())
                     .putArray("fields");
-            change.fields().forEach(field -> fields.addArray()
-                    .add(Values.json(field.getName()))
-                    .add(field.hasValue() ? Values.json(field.getValue()) : null));
+            change.fields()
+                    .forEach(field -> fields.addArray()
+                            .add(Values.json(field.getName()))
+                            .add(field.hasValue() ? Values.json(field.getValue()) : null));
         }
         if (change.kind() == Change.Kind.PATCHED) {
             var patches = json.put("command", change.command())

@@ -75,7 +75,8 @@ public final class WriteMixin {
         var json = Json.object().put("key", key);
         return isFast()
                 ? sent(command, json)
-                : command.printResult(Long.toString(number), () -> json.put("version", version)
-                        .put(name, number));
+                : command.printResult(
+                        Long.toString(number),
+                        () -> json.put("version", version).put(name, number));
     }
 }

@@ -127,14 +127,13 @@ sealed interface KeySummary {
 
         /** See {@link Element} for the items. */
         private static Optional<Element> comparedOfStream(Element element) {
-            int items =
-                    switch (element.text(0)) {
-                        case "entry" -> element.items().size();
-                        case "state" -> 2;
-                        case "group", "released" -> 3;
-                        case "pending" -> 4;
-                        default -> 0;
-                    };
+            int items = switch (element.text(0)) {
+                case "entry" -> element.items().size();
+                case "state" -> 2;
+                case "group", "released" -> 3;
+                case "pending" -> 4;
+                default -> 0;
+            };
             return items == 0
                     ? Optional.empty()
                     : Optional.of(new Element(element.items().subList(0, items)));

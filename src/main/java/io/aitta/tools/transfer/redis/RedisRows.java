@@ -123,9 +123,10 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
     /** Says why the import cannot be complete if a server has functions; empty if none has. */
     public Optional<String> unsupportedFunctions() throws IOException {
         try {
-            boolean hasFunctions = servers.stream().anyMatch(redis -> !redis.info("memory", "number_of_functions")
-                    .orElse("0")
-                    .equals("0"));
+            boolean hasFunctions = servers.stream()
+                    .anyMatch(redis -> !redis.info("memory", "number_of_functions")
+                            .orElse("0")
+                            .equals("0"));
             return hasFunctions ? Optional.of(address + ": " + RdbFile.NO_FUNCTIONS) : Optional.empty();
         } catch (JedisException e) {
             throw failure(e);

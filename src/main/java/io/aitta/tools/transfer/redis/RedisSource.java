@@ -275,8 +275,10 @@ final class RedisSource implements AutoCloseable {
             if (size > Chunks.MAX_LENGTH) {
                 throw new JedisDataException("a value of " + size + " bytes is too large");
             } else if (size > MAX_GET_BYTES) {
-                StringParts.read((int) size, (offset, count) -> call("GETRANGE", key.name, offset, offset + count - 1)
-                                .bytes())
+                StringParts.read(
+                                (int) size,
+                                (offset, count) -> call("GETRANGE", key.name, offset, offset + count - 1)
+                                        .bytes())
                         .forEach(out);
                 return;
             }

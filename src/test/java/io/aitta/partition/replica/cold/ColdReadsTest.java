@@ -114,8 +114,7 @@ class ColdReadsTest extends LiveGroup {
     void aScriptRunsOnceAndHasItsUndeclaredKeysLoadedEvenIfItCatchesErrors() {
         var keys = keys("k", 20);
         writeCold(keys.stream().map(key -> Commands.write("set", key, VALUE)).toList());
-        String source =
-                """
+        String source = """
                 redis.call('incr', 'hot')
                 local sum = 0
                 for i = 0, 19 do

@@ -54,12 +54,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class BulkReadsTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             "scans",
-            com.typesafe.config.ConfigFactory.parseString(
-                            """
+            com.typesafe.config.ConfigFactory.parseString("""
                             pekko.actor.provider = local
                             pekko.loggers = ["org.apache.pekko.event.slf4j.Slf4jLogger"]
-                            """)
-                    .withFallback(com.typesafe.config.ConfigFactory.load()));
+                            """).withFallback(com.typesafe.config.ConfigFactory.load()));
 
     @TempDir
     Path directory;

@@ -223,9 +223,10 @@ final class IndexerSimulation {
                 var schema = SchemaParser.parse(definition.get().getArgumentsList());
                 var expected = new HashMap<ByteString, Document>();
                 ((MemoryState) view.rows())
-                        .values().keySet().stream().filter(schema::covers).forEach(key -> SimulatedFiles.read(
-                                        schema, key, view)
-                                .ifPresent(document -> expected.put(key, document)));
+                        .values().keySet().stream()
+                                .filter(schema::covers)
+                                .forEach(key -> SimulatedFiles.read(schema, key, view)
+                                        .ifPresent(document -> expected.put(key, document)));
                 assertThat(index.documents().visible)
                         .as("index %s at entry %d", text, view.index())
                         .isEqualTo(expected);

@@ -20,12 +20,11 @@ class IndexerSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void aPlantedBugIsFound(Bug bug) {
-        long knownSeed =
-                switch (bug) {
-                    case CHECKPOINTS_UNCOMMITTED_WORK, KEEPS_EXPIRED_FIELDS -> 3;
-                    case IGNORES_FORCED_RECOVERY -> 4;
-                    default -> 1;
-                };
+        long knownSeed = switch (bug) {
+            case CHECKPOINTS_UNCOMMITTED_WORK, KEEPS_EXPIRED_FIELDS -> 3;
+            case IGNORES_FORCED_RECOVERY -> 4;
+            default -> 1;
+        };
         Seeds.find(bug, knownSeed, 300, seed -> new IndexerSimulation(seed, bug).run());
     }
 }

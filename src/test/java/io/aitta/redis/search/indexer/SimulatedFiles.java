@@ -164,16 +164,19 @@ final class SimulatedFiles implements IndexFiles<SimulatedFiles.MapDocuments> {
         @Override
         public void update(ByteString key, ReplicaView view) {
             updates++;
-            open().compute(key, (same, old) -> read(definition.schema(), key, view)
-                    .orElse(null));
+            open().compute(
+                            key,
+                            (same, old) -> read(definition.schema(), key, view).orElse(null));
         }
 
         @Override
         public void updateExpiry(ByteString key, ReplicaView view) {
-            keysOf(view).get(key).ifPresent(row -> open().computeIfPresent(
-                            key,
-                            (same, old) ->
-                                    new Document(old.values(), old.staleMillis(), DocumentMapper.expiresAt(row))));
+            keysOf(view)
+                    .get(key)
+                    .ifPresent(row -> open().computeIfPresent(
+                                    key,
+                                    (same, old) -> new Document(
+                                            old.values(), old.staleMillis(), DocumentMapper.expiresAt(row))));
         }
 
         @Override

@@ -126,10 +126,7 @@ class LuceneDocumentsTest implements ReplicaView {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             1024 | 1    | VECTOR FLAT 6 TYPE INT8 DIM 32768 DISTANCE_METRIC L2 | 1 | 32768 | 1048576 elements
             1024 | 1    | NUMERIC         | 1       | 100000 | 100000 indexed values
             1    | 5000 | NUMERIC         | 1       | 100000 | 100000 indexed values

@@ -24,11 +24,7 @@ class AggregateCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiterString = " -> ",
-            quoteCharacter = '¦',
-            textBlock =
-                    """
+    @CsvSource(delimiterString = " -> ", quoteCharacter = '¦', textBlock = """
             1 + 2 * 3 ^ 2 ^ 0 - 7 % 4 -> 4
             @amount-1 < 0.5 && !(1 == "2" || NULL) -> 1
             5 / 0 -> inf
@@ -55,11 +51,7 @@ class AggregateCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiterString = " -> ",
-            quoteCharacter = '¦',
-            textBlock =
-                    """
+    @CsvSource(delimiterString = " -> ", quoteCharacter = '¦', textBlock = """
             GROUPBY 1 @city REDUCE SUM 1 @amount -> [2, [city, oslo, __generated_aliassumamount, 42], [city, rome, __generated_aliassumamount, 36]]
             LOAD 1 @city GROUPBY 1 @city REDUCE AVG 1 amount AS a FILTER @a>6 -> [1, [city, Oslo, a, 7]]
             GROUPBY 0 REDUCE MIN 1 @amount AS a REDUCE MAX 1 @amount AS b REDUCE STDDEV 1 @amount AS c -> [1, [a, 1, b, 12, c, 3.60555127546]]

@@ -23,11 +23,7 @@ class SearchCommandTest {
             .write("HSET", "c", "title", "red hat", "body", "", "tag", "", "place", "13.4,52.5");
 
     @ParameterizedTest
-    @CsvSource(
-            delimiterString = " -> ",
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiterString = " -> ", quoteCharacter = '`', textBlock = """
             -red hat -> a b -> b
             @title:red running -> `` -> a
             blue (hat) | shoes -> b -> a b
@@ -57,11 +53,7 @@ class SearchCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiterString = " -> ",
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiterString = " -> ", quoteCharacter = '`', textBlock = """
             @tag:{$t} -> PARAMS 2 t x@y.z -> a
             @price:[$low $high] -> PARAMS 4 low (2.5 high inf -> a
             @price:[-$n ($n] -> PARAMS 2 n 10 -> b
@@ -101,11 +93,7 @@ class SearchCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiterString = " -> ",
-            quoteCharacter = '¦',
-            textBlock =
-                    """
+    @CsvSource(delimiterString = " -> ", quoteCharacter = '¦', textBlock = """
             @tag:{a-b} -> VERBATIM -> Syntax error at offset 7 near a
             (red -> VERBATIM -> Syntax error at offset 1 near red
             @colour:red -> VERBATIM -> Unknown field at offset 0 near colour
@@ -270,8 +258,9 @@ class SearchCommandTest {
 
     @Test
     void everyLanguageHasAStemmer() {
-        assertThat(Schema.LANGUAGES).allSatisfy(language -> assertThat(new Stemmer(language).stem("words"))
-                .isNotEmpty());
+        assertThat(Schema.LANGUAGES)
+                .allSatisfy(language ->
+                        assertThat(new Stemmer(language).stem("words")).isNotEmpty());
         assertThat(new Stemmer("german").stem("häuser")).isEqualTo("haus");
         assertThat(new Stemmer("english").stem("häuser")).isEqualTo("häuser");
     }

@@ -10,8 +10,7 @@ import java.util.List;
 /** The decoders of search queries, their options and their expressions, for {@code DecodersTest}. */
 public final class SearchDecoders {
     /** Single spaces separate the arguments, and _ is a space within one. */
-    private static final String COMMANDS =
-            """
+    private static final String COMMANDS = """
             FT.SEARCH i (-(~red_|_%%gren%%)_"a_b"_w'r*d?'_*re*)=>{$weight:2} LIMIT 0 10 SLOP 1 RETURN 1 t DIALECT 2
             FT.SEARCH i @t|t:(red)_@g:{a|b*}_@n:[(1_5] SORTBY n INKEYS 1 k FILTER n 0 9 INFIELDS 1 t
             FT.SEARCH i *=>[KNN_2_@v_$q_EF\\RUNTIME_10] PARAMS 2 q AAAABBBB LIMIT 0 2 DIALECT 2

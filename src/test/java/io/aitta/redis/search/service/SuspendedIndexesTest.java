@@ -34,8 +34,9 @@ class SuspendedIndexesTest {
     }
 
     private static void awaitReply(RespClient redis, String command, String part) {
-        Await.until(command + " replies " + part, () -> String.valueOf(redis.call(command.split(" ")))
-                .contains(part));
+        Await.until(
+                command + " replies " + part,
+                () -> String.valueOf(redis.call(command.split(" "))).contains(part));
     }
 
     @Test

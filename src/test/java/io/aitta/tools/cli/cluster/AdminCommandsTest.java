@@ -371,9 +371,7 @@ class AdminCommandsTest extends SingleNodeFixture {
                 .build();
         var nothing = RebalanceResponse.newBuilder().setEpoch(51).build();
         proxy.stub(RebalanceRequest.class, plan);
-        shell.run("rebalance", "--dry-run")
-                .prints(
-                        """
+        shell.run("rebalance", "--dry-run").prints("""
                 PARTITION  MOVE      CAUSE
                 users/3    n1 -> n4  balance
                 1 moves, 1 primaries to transfer, epoch 50; nothing was done
@@ -393,9 +391,7 @@ class AdminCommandsTest extends SingleNodeFixture {
                                 .setReason(busy))
                         .setBalance(busy + ": changes are planned")
                         .build());
-        shell.run("rebalance", "--dry-run")
-                .prints(
-                        """
+        shell.run("rebalance", "--dry-run").prints("""
                 PARTITION  MOVE              CAUSE
                 hot/0      primary n1 -> n2  node n1 has 180 % of its share of CPU time
                 users/3    n1 -> n4          balance

@@ -82,9 +82,10 @@ class BenchCommandTest extends SingleNodeFixture {
         assertThat(keysWritten()).isEqualTo(50);
         proxied.runLine("bench --workload read --no-load --consistency eventual" + BRIEF);
         assertThat(keysWritten()).isEqualTo(50);
-        assertThat(proxy.received(GetRequest.class)).last().satisfies(got -> assertThat(
-                        ((GetRequest) got.request()).getConsistency())
-                .isEqualTo(ReadConsistency.READ_CONSISTENCY_EVENTUAL));
+        assertThat(proxy.received(GetRequest.class))
+                .last()
+                .satisfies(got -> assertThat(((GetRequest) got.request()).getConsistency())
+                        .isEqualTo(ReadConsistency.READ_CONSISTENCY_EVENTUAL));
         var empty = new ObjectMapper()
                 .readTree(proxied.runLine("-t default -o json bench --workload read --no-load" + BRIEF)
                         .out());

@@ -68,9 +68,7 @@ class CheckCommandTest extends SingleNodeFixture {
         var result = shell.run("check");
         result.prints("healthy: 1 node, 1 partition + 1 internal, 6 replicas, epoch 50\n");
         assertThat(result.status()).isZero();
-        assertThat(shell.run("-o", "json", "check").out())
-                .isEqualTo(
-                        """
+        assertThat(shell.run("-o", "json", "check").out()).isEqualTo("""
                         {"verdict":"CHECK_VERDICT_HEALTHY","epoch":"50","partitions":2,"replicas":6,"findings":[],\
                         "findings_left_out":0,"nodes":[{"node":"n1","state":"NODE_STATE_UNSPECIFIED",\
                         "responded":true,"epoch":"50","clock_ahead_millis":"-3","clock_uncertainty_millis":"1",\
@@ -116,9 +114,7 @@ class CheckCommandTest extends SingleNodeFixture {
                         .build());
         var result = shell.run("check");
         assertThat(result.status()).isEqualTo(1);
-        assertThat(result.out())
-                .isEqualTo(
-                        """
+        assertThat(result.out()).isEqualTo("""
                 critical: 1 node, 1 partition + 1 internal, 6 replicas, epoch 50
                 SEVERITY  CHECK      WHAT
                 critical  partition  users/0 has no primary
@@ -161,9 +157,7 @@ class CheckCommandTest extends SingleNodeFixture {
         });
         var result = shell.run("-t", "users", "check", "--deep");
         assertThat(result.status()).isEqualTo(1);
-        assertThat(result.out())
-                .isEqualTo(
-                        """
+        assertThat(result.out()).isEqualTo("""
                 healthy: 1 node, 1 partition + 1 internal, 6 replicas, epoch 50
                 compared the replicas of 2 partitions: 1 equal, 1 different, 0 not compared
                 users/1 on node n2 differs at log index 77: its values differ

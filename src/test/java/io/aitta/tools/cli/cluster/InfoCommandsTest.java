@@ -102,9 +102,7 @@ class InfoCommandsTest extends SingleNodeFixture {
     @Test
     void infoShowsTablesAndNodes() {
         respondInfo();
-        shell.run("info")
-                .prints(
-                        """
+        shell.run("info").prints("""
                         epoch 9, 1 of 2 nodes responded, 1234 reads/s, 2.3 writes/s, 0 failed/s, cluster version 1
                         2 nodes (1 down), 16 partitions + 1 internal, 34 replicas
 
@@ -187,9 +185,7 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setMillis(101)
                                 .setOutcome("NO_PRIMARY"))
                         .build());
-        shell.run("slow-log")
-                .prints(
-                        """
+        shell.run("slow-log").prints("""
                         TIME                      NODE  CLIENT          USER  OPERATION  TABLE    KEY  MS     QUEUE  EXECUTION  JOURNAL  REPLICATION  APPLY  OUTCOME     REQUEST  WAITED FOR
                         2023-11-14T22:13:20.123Z  n1    10.0.0.7:5 web  shop  set        users/3  k    123.5  1.0    20.0       100.0    0.0          0.0    ok          r-1      script 1a, as did 2 more
                         2023-11-14T22:13:20Z      n2    -               -     multi_get  users    -    101.0  -      -          -        -            -      NO_PRIMARY  -        -

@@ -102,9 +102,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                         .addNodes(node("n5", NodeState.NODE_STATE_DOWN).toBuilder()
                                 .setLost(true))
                         .build());
-        shell.run("node", "list")
-                .prints(
-                        """
+        shell.run("node", "list").prints("""
                 NODE  STATE        ZONE  WEIGHT  GRPC                  PRIMARIES  REPLICAS  RELEASE  NOTE
                 n1    up           west     100  192.168.100.101:7400         16        48  0.1.0    -
                 n2    draining     west     100  192.168.100.101:7400         16        48  0.1.0    to n4
@@ -125,8 +123,7 @@ class LiveCommandsTest extends SingleNodeFixture {
         }
         proxy.stub(ListNodesRequest.class, response.build());
         var result = shell.run("node", "list");
-        result.prints(
-                """
+        result.prints("""
                 NODE     STATE        ZONE  WEIGHT  GRPC           PRIMARIES  REPLICAS  RELEASE  NOTE
                 aitta-0  unreachable  west     100  aitta-0…:7400         16        48  0.1.0    draining
                 aitta-1  unreachable  west     100  aitta-1…:7400         16        48  0.1.0    draining
@@ -157,9 +154,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                         .addPartitions(whole().setMigration(2))
                         .addMigrations(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50))
                         .build());
-        shell.run("node", "describe", "n1")
-                .prints(
-                        """
+        shell.run("node", "describe", "n1").prints("""
                 node      n1
                 state     up
                 release   0.1.0
@@ -219,9 +214,7 @@ class LiveCommandsTest extends SingleNodeFixture {
         away.getReplicasBuilder(2).getStateBuilder().setFailed(true);
         away.getReplicasBuilder(3).getStateBuilder().setReceivingSnapshot(true);
         partitionsAre(whole(), away);
-        shell.run("partition", "list", "--live")
-                .prints(
-                        """
+        shell.run("partition", "list", "--live").prints("""
                 TABLE  PARTITION  SLOTS  SIZE  BUSY  STATE     TERM  PRIMARY       INDEX  OTHERS                               MOVE
                 users          3  0-0    -     -     active       7  n1              100  n2 -12, n3                           -
                 users          3  0-0    -     -     slowdown     7  n1       1000000000  n2 silent, n3 failed, (n4) snapshot  #12
@@ -250,8 +243,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                         .setMessage("writers are throttled"))
                 .build();
         proxy.stub(DescribePartitionRequest.class, response);
-        String text =
-                """
+        String text = """
                 users/3: active, term 7, 3 voters wanted, epoch 50
 
                 NODE  ROLE       STATE  TERM  LOG INDEX  APPLIED  LAG
@@ -289,9 +281,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .setBalancingPaused(true)
                 .build();
         proxy.stub(ListMigrationsRequest.class, response);
-        shell.run("migrations", "--all")
-                .prints(
-                        """
+        shell.run("migrations", "--all").prints("""
                 ID  PARTITION  MOVE      CAUSE  RESULT     STARTED (UTC)        TOOK
                  1  users/3    n1 -> n4  drain  cancelled  2023-11-14 22:13:20  1m5s
                 1: asked for
@@ -318,9 +308,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
-        shell.run("migrations", "--follow", "--until-done")
-                .prints(
-                        """
+        shell.run("migrations", "--follow", "--until-done").prints("""
                 move 2: users/3 n1 -> n4 (drain) snapshot, 50 %
                 1 move in progress
                 move 2: users/3 n1 -> n4 (drain) done after 1m5s
@@ -412,9 +400,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                                 .addChanges("node n2 is removed")
                                 .addChanges("table cache is dropped"))
                         .build());
-        shell.run("query", "19", "--diff", "17")
-                .prints(
-                        """
+        shell.run("query", "19", "--diff", "17").prints("""
                 from epoch 17 to 19
 
                 epoch 18  2023-11-14 22:13:20 UTC
@@ -451,8 +437,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                         .build());
         assertThat(shell.run("join", "--host", "10.0.0.4", "--data-dir", "/var/lib/aitta", "--zone", "east")
                         .out())
-                .contains(
-                        """
+                .contains("""
                   aitta serve --node-id n3 \\
                       --data-dir /var/lib/aitta \\
                       --host 10.0.0.4 \\

@@ -44,19 +44,14 @@ class MovesProgressTest {
     void withoutATerminalEachUpdateIsALine() {
         var progress = new MovesProgress(new ProgressDisplay(to, false), () -> 0);
         progress.update("1 left", FIRST.getMigrationsList(), 0);
-        assertThat(shown())
-                .as("what had ended before is no news")
-                .isEqualTo(
-                        """
+        assertThat(shown()).as("what had ended before is no news").isEqualTo("""
                 move 2: users/3 n1 -> n4 (drain) snapshot, 50 %, 1.9 MiB of 9.5 MiB
                 1 left
                 """);
         progress.update("1 left", SECOND.getMigrationsList(), 0);
         assertThat(shown()).as("a percent is no news").isEmpty();
         progress.update("0 left", LAST.getMigrationsList(), 0);
-        assertThat(shown())
-                .isEqualTo(
-                        """
+        assertThat(shown()).isEqualTo("""
                 move 2: users/3 n1 -> n4 (drain) done after 1m5s
                 0 left
                 """);

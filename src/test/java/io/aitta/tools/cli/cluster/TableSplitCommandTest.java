@@ -86,9 +86,10 @@ class TableSplitCommandTest extends SingleNodeFixture {
         String script = "return redis.call('incr', 'b')";
         assertThat(table.execute("EVAL", script, "1", "a").await().getInteger()).isEqualTo(3);
         assertThat(crossSlotTransaction().status()).isZero();
-        Await.until(() -> "both are listed", LIMIT, () -> shell.runLine("slow-log")
-                .out()
-                .contains("1.9 % of the recent"));
+        Await.until(
+                () -> "both are listed",
+                LIMIT,
+                () -> shell.runLine("slow-log").out().contains("1.9 % of the recent"));
         assertThat(shell.runLine("slow-log").out())
                 .containsPattern("execute [0-9a-f]{40} +1 ")
                 .contains("transaction");

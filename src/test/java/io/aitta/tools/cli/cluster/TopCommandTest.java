@@ -79,8 +79,11 @@ class TopCommandTest extends SingleNodeFixture {
             table.set("written", "x".repeat(100_000)).await();
         };
 
-        eventually("large", TopOrder.TOP_ORDER_BYTES, load, top -> assertThat(names(top.getKeysList()))
-                .containsExactly("read", "written"));
+        eventually(
+                "large",
+                TopOrder.TOP_ORDER_BYTES,
+                load,
+                top -> assertThat(names(top.getKeysList())).containsExactly("read", "written"));
     }
 
     @Test
@@ -95,10 +98,11 @@ class TopCommandTest extends SingleNodeFixture {
 
         eventually("over-http", TopOrder.TOP_ORDER_REQUESTS, load, top -> {
             assertThat(names(top.getCommandsList())).contains("http_get");
-            assertThat(List.of(top.getClientsList(), top.getUsersList())).allSatisfy(list -> assertThat(list)
-                    .singleElement()
-                    .extracting(TopEntry::getRequestsPerSecond)
-                    .isEqualTo(top.getTotal().getRequestsPerSecond()));
+            assertThat(List.of(top.getClientsList(), top.getUsersList()))
+                    .allSatisfy(list -> assertThat(list)
+                            .singleElement()
+                            .extracting(TopEntry::getRequestsPerSecond)
+                            .isEqualTo(top.getTotal().getRequestsPerSecond()));
         });
     }
 
@@ -127,14 +131,15 @@ class TopCommandTest extends SingleNodeFixture {
             redis.call("SELECT", "all-" + command);
 
             eventually(
-                    "all-" + command, TopOrder.TOP_ORDER_TIME, () -> redis.call(command, argument), top -> assertThat(
-                                    top.getCommandsList())
-                            .anySatisfy(entry -> {
-                                assertThat(entry.getName()).isEqualTo("redis_" + command);
-                                assertThat(entry.getBytesPerSecond() / entry.getRequestsPerSecond())
-                                        .isBetween(5_000.0, 5_500.0);
-                                assertThat(entry.getExecutionMillisPerSecond()).isPositive();
-                            }));
+                    "all-" + command,
+                    TopOrder.TOP_ORDER_TIME,
+                    () -> redis.call(command, argument),
+                    top -> assertThat(top.getCommandsList()).anySatisfy(entry -> {
+                        assertThat(entry.getName()).isEqualTo("redis_" + command);
+                        assertThat(entry.getBytesPerSecond() / entry.getRequestsPerSecond())
+                                .isBetween(5_000.0, 5_500.0);
+                        assertThat(entry.getExecutionMillisPerSecond()).isPositive();
+                    }));
         }
     }
 

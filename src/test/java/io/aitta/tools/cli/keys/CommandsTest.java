@@ -180,20 +180,13 @@ class CommandsTest extends SingleNodeFixture {
         var created = shell.run("table", "create", "q", "--partitions", "2", "--replicas", "1");
         long epoch = createdEpoch("q");
         expect(created, 0, "table q created: 2 partitions, 1 replica, epoch " + epoch + "\n");
-        expect(
-                shell.run("table", "list"),
-                0,
-                """
+        expect(shell.run("table", "list"), 0, """
                 TABLE    SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  UNDER-REPLICATED
                 _meta    manual           1         1  never  strong  -                0  -                        0
                 default  manual           1         1  never  strong  -          %7d  -                        0
                 q        auto             2         1  never  strong  -          %7d  -                        0
-                """
-                        .formatted(createdEpoch("default"), epoch));
-        expect(
-                shell.run("table", "describe", "q"),
-                0,
-                """
+                """.formatted(createdEpoch("default"), epoch));
+        expect(shell.run("table", "describe", "q"), 0, """
                 TABLE  SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  UNDER-REPLICATED
                 q      auto             2         1  never  strong  -          %7d  -                        0
 
@@ -201,8 +194,7 @@ class CommandsTest extends SingleNodeFixture {
                 q      0            0-8191         1  n1       -            -         -
                 q      1            8192-16383     1  n1       -            -         -
                 q      coordinator  -              1  n1       -            -         -
-                """
-                        .formatted(epoch));
+                """.formatted(epoch));
         for (String word : List.of("coordinator", "256")) {
             assertThat(shell.run("partition", "describe", "q", word).out()).startsWith("q/coordinator: ");
         }

@@ -20,8 +20,7 @@ final class GeneratedWrites {
     private static final String ANY_KEY = "<s|p|h|l|t|z|a|x|moved>@";
 
     /** Edge cases that every seed has. No random command deletes their keys. */
-    private static final String EDGES =
-            """
+    private static final String EDGES = """
             mset ~00 '' ~ff~ff x*70000 x*8000 1
             set last-moment 1 pxat 9223372036854775807
             setbit sparse 2000000 1
@@ -41,8 +40,7 @@ final class GeneratedWrites {
             xcfgset ids idmp-duration 86400 idmp-maxsize 3
             """;
 
-    private static final String COMMANDS =
-            """
+    private static final String COMMANDS = """
             <set s@ <?|x*####|x*3####> <|keepttl|pxat 900000000000#>|append s@ <?|x*####>|incr s@>
             <setrange s@ <#|#####> ?|setbit <s@|sparse> <##|######> <0|1>|bitop <or|xor> s@ s@ s@|bitcount <s@|sparse>>
             <pfadd p@ <?|%200 #####%>|pfmerge p@ p@|pfcount p@>
@@ -69,13 +67,11 @@ final class GeneratedWrites {
             <del KEY|pexpireat KEY 1|rename KEY moved@|copy KEY moved@ replace>
             """;
 
-    private static final String JSON_EDGES =
-            """
+    private static final String JSON_EDGES = """
             json.set json $ {"tag":"red","":[null,-0.0,1e308,18446744073709551615,"\\u0000",{}]}
             """;
 
-    private static final String JSON_COMMANDS =
-            """
+    private static final String JSON_COMMANDS = """
             json.set j@ $ <{"tag":"<red|blue>","n":#,"a":[]}|{"n":0.#,"a":["x*3####"]}|null|"">
             <json.numincrby j@ $.n 1.#|json.arrappend j@ $.a <#|{}|"x*####">|json.del j@ $.<tag|a[0]>|pexpireat j@ 900000000000#>
             """;

@@ -82,9 +82,11 @@ class ImportGuestTest extends LiveImportFixture {
                     () -> mark.equals(replica.client().call("GET", "mark")));
             replica.client().call("REPLICAOF", "NO", "ONE");
             primary.client().call("PUBLISH", "hello", "x".repeat(10_000));
-            importer.await("the message is in the progress file", () -> Pattern.compile("idleBytes\":\\d{5}")
-                    .matcher(contentOf(progressFile().toFile()))
-                    .find());
+            importer.await(
+                    "the message is in the progress file",
+                    () -> Pattern.compile("idleBytes\":\\d{5}")
+                            .matcher(contentOf(progressFile().toFile()))
+                            .find());
             primary.client().send("SHUTDOWN", "NOSAVE");
             importer.await("the primary has exited", () -> {
                 try {

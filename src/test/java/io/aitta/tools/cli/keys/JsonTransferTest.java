@@ -133,8 +133,9 @@ class JsonTransferTest extends SingleNodeFixture {
                 "-t source export redis://127.0.0.1:" + aitta.redisAddress().getPort();
         try (var target = new RespClient(aitta.redisAddress())) {
             try (var running = new RunningCommand(shell, export + " --follow")) {
-                running.await("the copy is complete", () -> target.call("EXISTS", "small", "medium", "large")
-                        .equals(3L));
+                running.await(
+                        "the copy is complete",
+                        () -> target.call("EXISTS", "small", "medium", "large").equals(3L));
             }
             change();
             run(export + " --finish");

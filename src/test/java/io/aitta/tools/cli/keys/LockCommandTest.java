@@ -52,9 +52,11 @@ class LockCommandTest extends SingleNodeFixture {
         if (OS.LINUX.isCurrentOs()) {
             // Unlike isAlive, this does not wait for some parent to reap the process.
             long id = Long.parseLong(Files.readString(orphan).strip());
-            Await.until("the orphan is killed", () -> ProcessHandle.of(id)
-                    .flatMap(found -> found.info().command())
-                    .isEmpty());
+            Await.until(
+                    "the orphan is killed",
+                    () -> ProcessHandle.of(id)
+                            .flatMap(found -> found.info().command())
+                            .isEmpty());
         }
     }
 }

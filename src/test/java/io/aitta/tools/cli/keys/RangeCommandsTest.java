@@ -50,9 +50,11 @@ class RangeCommandsTest extends SingleNodeFixture {
     @Test
     void aScanContinuesOverPages() {
         fill(35);
-        proxy.edit(ScanRequest.class, request -> request.toBuilder()
-                .setLimit(Math.min(10, request.getLimit()))
-                .build());
+        proxy.edit(
+                ScanRequest.class,
+                request -> request.toBuilder()
+                        .setLimit(Math.min(10, request.getLimit()))
+                        .build());
         assertThat(proxied.run("scan").out().lines()).hasSize(35);
         assertThat(proxied.run("scan", "--limit", "17").out().lines()).hasSize(17);
     }

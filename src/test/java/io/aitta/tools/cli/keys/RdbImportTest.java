@@ -312,9 +312,11 @@ class RdbImportTest extends SingleNodeFixture {
                     .isEqualTo("OK");
             shell.runLine("-t 3 import " + file(rdb("\4" + text("user") + "\1" + text("name") + text("ann"))))
                     .prints("imported 1 keys\n");
-            Await.until("the key is indexed", () -> redis.call("FT.SEARCH", "index", "@name:{ann}", "NOCONTENT")
-                    .toString()
-                    .equals("[1, user]"));
+            Await.until(
+                    "the key is indexed",
+                    () -> redis.call("FT.SEARCH", "index", "@name:{ann}", "NOCONTENT")
+                            .toString()
+                            .equals("[1, user]"));
         }
     }
 
@@ -398,9 +400,11 @@ class RdbImportTest extends SingleNodeFixture {
                     .fails(3, "choose another directory with --temp-dir\n");
             sparse.setLength(256 << 20);
         }
-        proxy.edit(BeginLoadRequest.class, request -> request.toBuilder()
-                .setEstimatedBytes(request.getEstimatedBytes() << 24)
-                .build());
+        proxy.edit(
+                BeginLoadRequest.class,
+                request -> request.toBuilder()
+                        .setEstimatedBytes(request.getEstimatedBytes() << 24)
+                        .build());
         assertThat(proxied.runLine("import " + file).err()).contains("NOT_ENOUGH_SPACE");
     }
 }

@@ -236,15 +236,19 @@ class RedisClusterImportTest extends SingleNodeFixture {
             firstBusPort = firstBusPort == null ? busPort : firstBusPort;
             node.call("CLUSTER", "MEET", "127.0.0.1", "" + portOf(0), firstBusPort);
         }
-        Await.until("the cluster has formed", LIMIT, () -> nodes.stream()
-                .map(RealRedis::client)
-                .allMatch(node -> node.call("CLUSTER", "INFO").toString().contains("cluster_state:ok")
-                        && node.call("CLUSTER", "NODES")
-                                        .toString()
-                                        .lines()
-                                        .filter(line -> line.contains("master"))
-                                        .count()
-                                == slots.length));
+        Await.until(
+                "the cluster has formed",
+                LIMIT,
+                () -> nodes.stream()
+                        .map(RealRedis::client)
+                        .allMatch(
+                                node -> node.call("CLUSTER", "INFO").toString().contains("cluster_state:ok")
+                                        && node.call("CLUSTER", "NODES")
+                                                        .toString()
+                                                        .lines()
+                                                        .filter(line -> line.contains("master"))
+                                                        .count()
+                                                == slots.length));
     }
 
     private int portOf(int node) {
@@ -256,8 +260,10 @@ class RedisClusterImportTest extends SingleNodeFixture {
     }
 
     private static void awaitReplica(RespClient node) {
-        Await.until("the replica is connected", LIMIT, () -> replication(node, "master_link_status")
-                .equals("up"));
+        Await.until(
+                "the replica is connected",
+                LIMIT,
+                () -> replication(node, "master_link_status").equals("up"));
     }
 
     /** Redis abandons an attempt after 5 s, for example if the other primaries do not know the replica yet. */
@@ -274,8 +280,11 @@ class RedisClusterImportTest extends SingleNodeFixture {
         try (primary) {
             // The pause also keeps the primary from expiring keys.
             primary.client().call("CLIENT", "PAUSE", "60000", "WRITE");
-            Await.until("the replica has caught up", LIMIT, () -> replication(replica, "master_repl_offset")
-                    .equals(replication(primary.client(), "master_repl_offset")));
+            Await.until(
+                    "the replica has caught up",
+                    LIMIT,
+                    () -> replication(replica, "master_repl_offset")
+                            .equals(replication(primary.client(), "master_repl_offset")));
         }
         assertThat(replica.call("CLUSTER", "FAILOVER", "TAKEOVER")).isEqualTo("OK");
     }
@@ -287,10 +296,13 @@ class RedisClusterImportTest extends SingleNodeFixture {
 
     private static Object callOwner(List<RespClient> connections, String... command) {
         var reply = new Object[1];
-        Await.until("a node owns the key", LIMIT, () -> connections.stream().anyMatch(node -> {
-            reply[0] = node.call(command);
-            return !String.valueOf(reply[0]).matches("-(MOVED|CLUSTERDOWN|UNBLOCKED|READONLY) .*");
-        }));
+        Await.until(
+                "a node owns the key",
+                LIMIT,
+                () -> connections.stream().anyMatch(node -> {
+                    reply[0] = node.call(command);
+                    return !String.valueOf(reply[0]).matches("-(MOVED|CLUSTERDOWN|UNBLOCKED|READONLY) .*");
+                }));
         return reply[0];
     }
 

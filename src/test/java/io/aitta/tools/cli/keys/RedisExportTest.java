@@ -271,8 +271,9 @@ class RedisExportTest extends SingleNodeFixture {
         write("SET late w");
         valkey.call("CONFIG", "RESETSTAT");
         try (var verifying = new RunningCommand(shell, export("--verify"))) {
-            verifying.await("both keys look different", () -> String.valueOf(valkey.call("INFO", "commandstats"))
-                    .contains("cmdstat_getrange"));
+            verifying.await(
+                    "both keys look different",
+                    () -> String.valueOf(valkey.call("INFO", "commandstats")).contains("cmdstat_getrange"));
             damage("SET late w");
             var result = verifying.exit();
             assertThat(result.status()).isEqualTo(1);

@@ -66,9 +66,11 @@ class TransferCommandsTest extends SingleNodeFixture {
         rows.put(copyFromUtf8("empty"), ByteString.EMPTY);
         aitta.client().table("default").multiSet(List.copyOf(rows.entrySet())).await();
         // An export through the proxy needs several pages.
-        proxy.edit(ScanRequest.class, request -> request.toBuilder()
-                .setLimit(Math.min(10, request.getLimit()))
-                .build());
+        proxy.edit(
+                ScanRequest.class,
+                request -> request.toBuilder()
+                        .setLimit(Math.min(10, request.getLimit()))
+                        .build());
     }
 
     private String file(String name) {
@@ -287,9 +289,10 @@ class TransferCommandsTest extends SingleNodeFixture {
         }
         var changeOnce =
                 Suppliers.memoize(() -> table.execute(change.split(" ")).await());
-        var snapshots = new KeySnapshots(aitta.client(), "default", () -> aitta.client()
-                .admin()
-                .getTopology(GetTopologyRequest.getDefaultInstance()));
+        var snapshots = new KeySnapshots(
+                aitta.client(),
+                "default",
+                () -> aitta.client().admin().getTopology(GetTopologyRequest.getDefaultInstance()));
         var source = new TableRows(
                 cursor -> table.scanPage(KeyRange.ofPrefix("large"), ScanOptions.DEFAULT, cursor),
                 command -> {
@@ -307,8 +310,9 @@ class TransferCommandsTest extends SingleNodeFixture {
 
         new Pump<>(sink, Checkpoint.none(), failure -> false, totals -> {}).run(source);
 
-        var ends = rows.stream().flatMap(row -> row.elements().stream()).map(element -> element.text(0)
-                .substring(element.text(0).length() - 1));
+        var ends = rows.stream()
+                .flatMap(row -> row.elements().stream())
+                .map(element -> element.text(0).substring(element.text(0).length() - 1));
         assertThat(String.join("", ends.toList()))
                 .isEqualTo(Map.of("RENAME", "y".repeat(10), "DEL", "", "SET", "v", "EXPIRE", "x".repeat(10))
                         .get(change.split(" ")[0]));

@@ -110,8 +110,7 @@ class TxnCommandTest extends SingleNodeFixture {
 
     @Test
     void aFileOrStdinHasOneConditionOrOperationPerLine() throws Exception {
-        String script =
-                """
+        String script = """
                 # sells it once
                 if absent {42}:sold
 
@@ -126,8 +125,7 @@ class TxnCommandTest extends SingleNodeFixture {
 
     @Test
     void aTransactionMayBeGivenAsJson() {
-        String script =
-                """
+        String script = """
                 {"if":[{"key":"{a}x","exists":false},{"key":"{a}y","version":0}],
                  "then":[{"op":"set","key":"{a}x","value":"00ff","encoding":"hex","ttl":"1h"},
                          {"op":"append","key":"{a}z","value":"aGk=","encoding":"base64"},

@@ -146,9 +146,10 @@ class WholeTransactionsTest extends LiveImportFixture {
 
             try (var exporter = new RunningCommand(shell, export + " --follow")) {
                 // A write from after the last partition's copy shows that the first copy has ended.
-                exporter.await("all slots are copied", () -> String.valueOf(
-                                redis.client().call("GET", "aitta:export"))
-                        .contains("16384"));
+                exporter.await(
+                        "all slots are copied",
+                        () -> String.valueOf(redis.client().call("GET", "aitta:export"))
+                                .contains("16384"));
                 for (String mark : List.of("1", "2")) {
                     table.call("MSET", "a", mark, "b", mark);
                     exporter.await(

@@ -97,8 +97,9 @@ class KeyLoadTest {
 
     @Test
     void valuesAroundTheSizeOfAFragmentStayApart() throws IOException {
-        var rows = rowsOf(64 << 10, keys -> IntStream.range(16_370, 16_390)
-                .forEach(size -> keys.add(string("{a}" + size, size), 0)));
+        var rows = rowsOf(
+                64 << 10,
+                keys -> IntStream.range(16_370, 16_390).forEach(size -> keys.add(string("{a}" + size, size), 0)));
         assertThat(rows.getKeys()).isEqualTo(20);
     }
 }

@@ -106,8 +106,9 @@ class AtomicReadsTest extends SingleNodeFixture {
         fill(add, "old");
         atSecond(page, () -> fill(add, "new"));
         runImport().prints("imported 1 keys\n");
-        assertThat((List<?>) table.call(read.split(" "))).hasSize(ELEMENTS).allMatch(element -> element.toString()
-                .contains("new"));
+        assertThat((List<?>) table.call(read.split(" ")))
+                .hasSize(ELEMENTS)
+                .allMatch(element -> element.toString().contains("new"));
     }
 
     @Test

@@ -156,8 +156,9 @@ final class ExportSimulation implements RedisExporter.Listener {
             var expected = ExactContent.of(stage.client);
             var actual = ExactContent.of(redis);
             assertThat(actual.keySet()).isEqualTo(expected.keySet());
-            assertThat(expected.keySet()).as("the keys that differ").noneMatch(key -> !expected.get(key)
-                    .equals(actual.get(key)));
+            assertThat(expected.keySet())
+                    .as("the keys that differ")
+                    .noneMatch(key -> !expected.get(key).equals(actual.get(key)));
         } catch (AssertionError e) {
             throw new AssertionError(e.getMessage() + "\n" + scenario + "\n" + String.join("\n", history), e);
         }

@@ -75,7 +75,11 @@ class ExportSimulationTest extends SingleNodeFixture {
     }
 
     private void find(Bug bug, long knownSeed, Scenario scenario, Fault... faults) {
-        Seeds.find(bug, knownSeed, 200, seed -> new ExportSimulation(stage, seed, scenario, bug)
-                .runWith(List.of(faults), bug == Bug.LARGE_KEY_IS_WRITTEN_IN_PLACE));
+        Seeds.find(
+                bug,
+                knownSeed,
+                200,
+                seed -> new ExportSimulation(stage, seed, scenario, bug)
+                        .runWith(List.of(faults), bug == Bug.LARGE_KEY_IS_WRITTEN_IN_PLACE));
     }
 }

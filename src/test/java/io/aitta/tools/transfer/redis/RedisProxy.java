@@ -108,16 +108,15 @@ final class RedisProxy implements AutoCloseable {
 
     private static void encode(RedisReply reply, ByteArrayOutputStream out) throws IOException {
         String text = reply.getText().toString(StandardCharsets.ISO_8859_1);
-        String head =
-                switch (reply.getKind()) {
-                    case STATUS -> "+" + text;
-                    case ERROR -> "-" + text;
-                    case INTEGER -> ":" + reply.getInteger();
-                    case BULK -> "$" + text.length() + "\r\n" + text;
-                    case ARRAY -> "*" + reply.getElementsCount();
-                    case NIL_ARRAY -> "*-1";
-                    default -> "$-1";
-                };
+        String head = switch (reply.getKind()) {
+            case STATUS -> "+" + text;
+            case ERROR -> "-" + text;
+            case INTEGER -> ":" + reply.getInteger();
+            case BULK -> "$" + text.length() + "\r\n" + text;
+            case ARRAY -> "*" + reply.getElementsCount();
+            case NIL_ARRAY -> "*-1";
+            default -> "$-1";
+        };
         out.write((head + "\r\n").getBytes(StandardCharsets.ISO_8859_1));
         for (RedisReply element : reply.getElementsList()) {
             encode(element, out);

@@ -50,7 +50,8 @@ final class CheckedQuery extends Query {
                 var scorer = inner.scorer(segment);
                 return scorer == null
                         ? null
-                        : new DefaultScorerSupplier(new ConstantScoreScorer(score(), mode, checked(scorer, checks.in(segment))));
+                        : new DefaultScorerSupplier(
+                                new ConstantScoreScorer(score(), mode, checked(scorer, checks.in(segment))));
             }
 
             @Override

@@ -12,4 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param proximity SLOP and INORDER, for the intersections that have no proximity of their own
  * @param keys INKEYS; null if any key may match
  */
-public record MatchOptions(String language, Proximity proximity, Scorer scorer, @Nullable List<ByteString> keys) {}
+public record MatchOptions(
+        String language,
+        Proximity proximity,
+        Scorer scorer,
+        @Nullable List<ByteString> keys) {}

@@ -100,7 +100,9 @@ final class TargetVector {
                 budget.checkTime();
             }
             float[] vector = vectors.vectorValue(docs.index());
-            return isEuclidean ? VectorUtil.squareDistance(elements, vector) : 1 - VectorUtil.dotProduct(elements, vector);
+            return isEuclidean
+                    ? VectorUtil.squareDistance(elements, vector)
+                    : 1 - VectorUtil.dotProduct(elements, vector);
         };
     }
 }

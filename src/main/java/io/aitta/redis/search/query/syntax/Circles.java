@@ -13,14 +13,13 @@ public final class Circles {
     private Circles() {}
 
     public static Node.Circle of(SchemaField field, double longitude, double latitude, double radius, String unit) {
-        double unitMeters =
-                switch (Ascii.toLowerCase(unit)) {
-                    case "m" -> 1;
-                    case "km" -> 1000;
-                    case "mi" -> 1609.34;
-                    case "ft" -> 0.3048;
-                    default -> throw new RedisException("Invalid GeoFilter unit");
-                };
+        double unitMeters = switch (Ascii.toLowerCase(unit)) {
+            case "m" -> 1;
+            case "km" -> 1000;
+            case "mi" -> 1609.34;
+            case "ft" -> 0.3048;
+            default -> throw new RedisException("Invalid GeoFilter unit");
+        };
         if (!(Math.abs(longitude) <= 180 && Math.abs(latitude) <= 90)) {
             throw new RedisException("Invalid GeoFilter lat/lon");
         }

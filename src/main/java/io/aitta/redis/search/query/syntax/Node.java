@@ -45,8 +45,11 @@ public sealed interface Node {
     record Missing(SchemaField field) implements Node {}
 
     /** @param distanceName the name under which hits get their distance; null if they do not */
-    record VectorRange(SchemaField field, ByteString vector, double radius, @Nullable String distanceName)
-            implements Node {}
+    record VectorRange(
+            SchemaField field,
+            ByteString vector,
+            double radius,
+            @Nullable String distanceName) implements Node {}
 
     /**
      * The nearest neighbors among the documents that match a filter. Only the root of a query can be this node.

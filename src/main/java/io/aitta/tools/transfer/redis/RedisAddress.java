@@ -120,7 +120,9 @@ public record RedisAddress(
         // Without this, Jedis would not check the host name.
         var parameters = new SSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        // Otherwise Jedis negotiates RESP3, whose replies have other types.
         return DefaultJedisClientConfig.builder()
+                .serverDefaultProtocol()
                 .user(user)
                 .password(password)
                 .timeoutMillis(TIMEOUT_MILLIS)

@@ -36,8 +36,8 @@ import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.sts.StsClient;
-import software.amazon.awssdk.services.sts.auth.StsAssumeRoleWithWebIdentityCredentialsProvider;
-import software.amazon.awssdk.services.sts.model.AssumeRoleWithWebIdentityRequest;
+import software.amazon.awssdk.utils.cache.CachedSupplier;
+import software.amazon.awssdk.utils.cache.RefreshResult;
 
 /**
  * Configures the S3 client from the environment variables of the AWS CLI. The client repeats no request: see {@link Retries}.
@@ -54,6 +54,9 @@ record S3Clients(
      * has no timeout for writes.
      */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(5);
+
+    /** Temporary credentials are renewed this long before they expire. */
+    private static final Duration RENEWAL_MARGIN = Duration.ofMinutes(1);
 
     /** The SDK's chain fails in the same way whether this machine has no role, or the service for its role is down. */
     private static final String NO_CREDENTIALS =
@@ -217,14 +220,12 @@ record S3Clients(
                     builder.endpointOverride(url);
                 });
         var sts = builder.build();
-        var provider = StsAssumeRoleWithWebIdentityCredentialsProvider.builder()
-                .stsClient(sts)
-                .refreshRequest(() -> AssumeRoleWithWebIdentityRequest.builder()
-                        .roleArn(role)
-                        .roleSessionName(variable("AWS_ROLE_SESSION_NAME").orElse("aitta"))
-                        .webIdentityToken(readToken(tokenFile))
-                        .build())
+        // The SDK's own provider keeps expired credentials for over a minute after each failed renewal, whatever
+        // Retries does.
+        var cache = CachedSupplier.builder(() -> assumeRole(sts, role, tokenFile))
+                .staleValueBehavior(CachedSupplier.StaleValueBehavior.STRICT)
                 .build();
+        AwsCredentialsProvider provider = cache::get;
         try {
             obtain(
                     provider::resolveCredentials,
@@ -232,10 +233,20 @@ record S3Clients(
                             + "; check AWS_WEB_IDENTITY_TOKEN_FILE, the role's trust policy, and that STS can be reached");
             return provider;
         } catch (RuntimeException e) {
-            provider.close();
             sts.close();
             throw e;
         }
+    }
+
+    private RefreshResult<AwsSessionCredentials> assumeRole(StsClient sts, String role, Path tokenFile) {
+        var granted = sts.assumeRoleWithWebIdentity(request -> request.roleArn(role)
+                        .roleSessionName(variable("AWS_ROLE_SESSION_NAME").orElse("aitta"))
+                        .webIdentityToken(readToken(tokenFile)))
+                .credentials();
+        return RefreshResult.builder(AwsSessionCredentials.create(
+                        granted.accessKeyId(), granted.secretAccessKey(), granted.sessionToken()))
+                .staleTime(granted.expiration().minus(RENEWAL_MARGIN))
+                .build();
     }
 
     /** Fails with an exception of the SDK, so that a failed renewal is retried like any request. */

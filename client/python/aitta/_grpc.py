@@ -98,7 +98,7 @@ class Connection:
         self._uploads: set[Call] = set()
         self._dropped: deque[Call] = deque()
         self._unacknowledged = 0
-        self._last_received = now()
+        self._last_received = self._last_used = now()
         self._ping_sent: float | None = None
         self._transport: Transport | None = None
         self._pseudo_headers = [
@@ -197,6 +197,12 @@ class Connection:
             if self._transport:
                 self._transport.abort()
 
+    def close_if_idle_for(self, seconds: float) -> bool:
+        with self.lock:
+            if is_due := self.is_idle() and now() >= self._last_used + seconds:
+                self.close("the connection is no longer needed")
+            return is_due
+
     def keep_alive(self) -> float:
         """Pings a silent node, and closes the connection if it stays silent. Returns the seconds until the next check."""
         with self.lock:
@@ -282,6 +288,7 @@ class Connection:
     def _end(self, call: Call, failure: Failure | None) -> None:
         if self._calls.pop(call.stream_id, None):
             self._uploads.discard(call)
+            self._last_used = now()
             call.end(failure)
             # h2 raises this if the node has already closed the stream, or the connection.
             with suppress(ProtocolError):

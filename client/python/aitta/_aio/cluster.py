@@ -15,7 +15,7 @@ from .._retries import Backoff, Failure, now
 from .._routes import Positions
 from ..errors import ClosedError
 from ..v1.admin_pb2 import GetTopologyRequest
-from .node import Attempt, Node
+from .node import Attempt, Node, Purpose
 from .nodes import Nodes
 
 _log = logging.getLogger("aitta")
@@ -25,6 +25,7 @@ _MIN_REFRESH = 1.0
 _MAX_REFRESH = 30.0
 # The nodes remember a request id for 10 minutes. A write is repeated only well within that time.
 _REPEAT_WRITES_FOR = 300.0
+_LEASE_METHODS = {"Renew", "Release"}
 
 
 @dataclass
@@ -81,8 +82,9 @@ class Cluster:
         """Waits for a connection until `last_start`. A stream has no deadline."""
         nodes, authorization = self.nodes, self._network.authorization()
         primary = None if key is None else nodes.routes.primary(request.table, key)
+        purpose: Purpose = "leases" if method in _LEASE_METHODS else "calls"
         self.check_open()
-        while not (choice := nodes.choose(primary, tried)):
+        while not (choice := nodes.choose(purpose, primary, tried)):
             if now() >= last_start:
                 raise Failure("UNAVAILABLE", "no node can be reached: " + nodes.problems(), was_sent=False)
             await nodes.connected.wait(min(last_start - now(), 0.1))
@@ -145,6 +147,8 @@ class Cluster:
                 # For such a write, a node reports an unknown outcome with another status.
                 may_have_happened &= not (failure.reason and failure.code == "UNAVAILABLE")
             may_repeat = failure.is_transient and not (write and not write.request_id and may_have_happened)
+            # A lease is worth another attempt even after a node's internal error.
+            may_repeat |= method in _LEASE_METHODS and not failure.is_rejection
             self._is_stale = self._is_stale or failure.is_transient
             if may_repeat:
                 await self.closed.wait(min(backoff.next_pause() or 0, last_start - now()))
@@ -165,6 +169,9 @@ class Cluster:
                 if self.nodes.prune() or self._is_stale or now() >= due:
                     self._is_stale, due = False, now() + _MAX_REFRESH
                     await self._refresh()
+                if self.leases:
+                    # If a node freezes, the next attempt at a renewal needs another one at once.
+                    self.nodes.connect("leases")
                 await self.closed.wait(_MIN_REFRESH)
         finally:
             if not self.is_inherited():

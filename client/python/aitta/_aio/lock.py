@@ -64,6 +64,8 @@ class Lease:
         self._waiting = Stream(lambda: cluster, "Acquire", self._acquire_request, key, may_end=deadline < math.inf)
         self._released: runtime.Event | None = None
         cluster.leases.add(self)
+        # The first renewal must not spend the lease on a handshake.
+        cluster.nodes.connect("leases")
 
     @property
     def held(self) -> bool:

@@ -5,7 +5,7 @@ import math
 import threading
 from collections.abc import Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Literal, get_args
 
 from google.protobuf.message import DecodeError
 from google.protobuf.wrappers_pb2 import StringValue
@@ -18,10 +18,15 @@ from .._retries import Failure, now
 
 _log = logging.getLogger("aitta")
 
-# Further calls go to other nodes, or wait.
+# Leases have connections of their own, so that a renewal never queues behind large values.
+Purpose = Literal["calls", "leases"]
+
+# For each purpose. Further calls go to other nodes, or wait.
 _MAX_CONNECTIONS = 64
 # The pause after a failed attempt to connect doubles up to this many seconds. See also `Node.connection`.
 _MAX_PAUSE = 30.0
+# The seconds after which the further connections of a burst are closed.
+_MAX_IDLE = 5.0
 
 
 class Attempt:
@@ -90,54 +95,63 @@ class Node:
         self.endpoints, self.cluster_id = endpoints, cluster_id
         self.problem = f"{endpoints[0]} has not responded yet"
         self._network, self._connected = network, connected
-        self._connections: list[Connection] = []
-        self._connecting = threading.Lock()
+        self._connections: dict[Purpose, list[Connection]] = {purpose: [] for purpose in get_args(Purpose)}
+        self._connecting = {purpose: threading.Lock() for purpose in self._connections}
         self._failed_at = self._pause = 0.0
         self._is_closed = False
 
-    def connection(self, is_urgent: bool = False) -> Connection | None:
+    def connection(self, purpose: Purpose, is_urgent: bool = False) -> Connection | None:
         """One that has room for a call. is_urgent: a call is waiting for any node, so pause for a second at most."""
-        for connection in self._connections:
+        for connection in self._connections[purpose]:
             if connection.has_room():
                 return connection
         is_due = now() >= self._failed_at + (min(self._pause, 1) if is_urgent else self._pause)
-        if is_due and not self._is_closed and self._connecting.acquire(blocking=False):
-            runtime.spawn(self._connect)
+        if is_due and not self._is_closed and self._connecting[purpose].acquire(blocking=False):
+            runtime.spawn(partial(self._connect, purpose))
         return None
 
     def is_connected(self) -> bool:
-        return any(connection.is_open() for connection in self._connections)
+        return any(connection.is_open() for connection in self._all_connections())
 
-    def forget_lost_connections(self) -> bool:
-        """Returns whether there were any."""
-        lost = [connection for connection in self._connections if connection.closed_because is not None]
-        for connection in lost:
-            self._connections.remove(connection)
-        return bool(lost)
+    def prune(self) -> bool:
+        """Forgets lost connections, and closes spare ones. Returns whether any was lost."""
+        has_lost = False
+        for connections in self._connections.values():
+            # Calls take the first connection that has room, so the others fall idle.
+            for spare in [connection for connection in connections if connection.has_room()][1:]:
+                if spare.close_if_idle_for(_MAX_IDLE):
+                    connections.remove(spare)
+            for lost in [connection for connection in connections if connection.closed_because is not None]:
+                connections.remove(lost)
+                has_lost = True
+        return has_lost
 
     def is_idle(self) -> bool:
-        return all(connection.is_idle() for connection in self._connections)
+        return all(connection.is_idle() for connection in self._all_connections())
 
     def end_pause(self) -> None:
         self._pause = 0
 
     def close(self) -> None:
         self._is_closed = True
-        for connection in list(self._connections):
+        for connection in self._all_connections():
             connection.close("the client has closed the connection")
 
-    async def _connect(self) -> None:
+    def _all_connections(self) -> list[Connection]:
+        return [connection for connections in self._connections.values() for connection in connections]
+
+    async def _connect(self, purpose: Purpose) -> None:
         try:
-            count = sum(connection.is_open() for connection in self._connections)
+            count = sum(connection.is_open() for connection in self._connections[purpose])
             if count < _MAX_CONNECTIONS and (connection := await self._open_any()):
-                self._connections.append(connection)
+                self._connections[purpose].append(connection)
                 self._pause = 0
                 if self._is_closed:
                     self.close()
             else:
                 self._failed_at, self._pause = now(), min(2 * self._pause + 0.05, _MAX_PAUSE)
         finally:
-            self._connecting.release()
+            self._connecting[purpose].release()
         if self._pause == 0:
             self._connected.set()
 

@@ -8,7 +8,7 @@ from .._grpc import Connection
 from .._network import Endpoint, Network
 from .._routes import Routes
 from ..v1 import admin_pb2 as admin
-from .node import Node
+from .node import Node, Purpose
 
 
 class Nodes:
@@ -25,17 +25,22 @@ class Nodes:
         self._learned: dict[str, Node] = {}
         self._retired: list[Node] = []
 
-    def choose(self, primary: str | None, tried: Collection[Node]) -> tuple[Node, Connection] | None:
+    def choose(self, purpose: Purpose, primary: str | None, tried: Collection[Node]) -> tuple[Node, Connection] | None:
         """Prefers the primary, then a healthy node at random, and takes one that was tried only if no other is connected."""
-        if (node := self._learned.get(primary or "")) and node not in tried and (connection := node.connection()):
+        if (node := self._learned.get(primary or "")) and node not in tried and (connection := node.connection(purpose)):
             return node, connection
         for wants_tried in (False, True) if tried else (False,):
             for node in self._candidates():
-                if (node in tried) == wants_tried and (connection := node.connection()):
+                if (node in tried) == wants_tried and (connection := node.connection(purpose)):
                     return node, connection
         for node in self._candidates():
-            node.connection(is_urgent=True)
+            node.connection(purpose, is_urgent=True)
         return None
+
+    def connect(self, purpose: Purpose) -> None:
+        """Opens connections ahead of their first call."""
+        for node in self._candidates():
+            node.connection(purpose)
 
     def _candidates(self) -> Iterator[Node]:
         learned, healthy = self._learned, self.routes.healthy
@@ -61,7 +66,7 @@ class Nodes:
             if name in routes.healthy:
                 if name not in known.healthy:
                     node.end_pause()
-                node.connection()
+                node.connection("calls")
             learned[name] = node
         self._retired = [*self._retired, *(node for name, node in self._learned.items() if learned.get(name) is not node)]
         self.routes, self._learned = routes, learned
@@ -83,7 +88,7 @@ class Nodes:
         self._retired = [node for node in self._retired if node not in idle]
         for node in idle:
             node.close()
-        return sum(node.forget_lost_connections() for node in [*self._given, *self._learned.values()]) > 0
+        return sum(node.prune() for node in [*self._given, *self._learned.values()]) > 0
 
     def close(self) -> None:
         for node in [*self._given, *self._learned.values(), *self._retired]:

@@ -7,6 +7,7 @@ import socket
 import threading
 import time
 import unittest
+from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -18,20 +19,27 @@ import grpc
 from aitta._routes import slot
 from aitta.v1 import admin_pb2 as admin
 from aitta.v1 import kv_pb2 as kv
+from aitta.v1 import lock_pb2 as locking
 from google.protobuf.json_format import ParseDict
 from google.protobuf.wrappers_pb2 import StringValue
+from google.rpc import error_details_pb2, status_pb2
 
 VECTORS = json.loads(Path(__file__).with_name("routing.json").read_text(encoding="utf-8"))
 TOKEN = {"token": "secret", "allow_plaintext_credentials": True}
 
 
 class MockNode(grpc.GenericRpcHandler):
-    """Responds to a write with its port as the version. `failures` has the status codes for the next calls of Kv and Admin."""
+    """Responds to a write with its port as the version. `failures` has the status codes for the next calls of Kv and Admin.
+
+    A handler returns a response, or the ErrorInfo of an internal error. `peers` has the client's addresses, by method.
+    """
 
     def __init__(self, topology):
         self.topology, self.failures, self.requests, self.has_seen_token = topology, [], [], False
-        self.handlers = {}
-        self.server = grpc.server(ThreadPoolExecutor(4), [self])
+        self.handlers = {"Acquire": lambda: locking.AcquireResponse(acquired=True), "Renew": lambda: locking.RenewResponse(held=True)}
+        self.peers = defaultdict(list)
+        # By default, the server closes an idle connection for its pings.
+        self.server = grpc.server(ThreadPoolExecutor(4), [self], options=[("grpc.http2.max_ping_strikes", 0)])
         self.port = self.server.add_insecure_port("127.0.0.1:0")
         self.server.start()
 
@@ -48,10 +56,16 @@ class MockNode(grpc.GenericRpcHandler):
                 context.abort(grpc.StatusCode.NOT_FOUND, "another cluster")
             return b""
         self.requests.append(request)
+        self.peers[method].append(context.peer())
         if self.failures:
             context.abort(self.failures.pop(0), "planned")
         if method in self.handlers:
-            return self.handlers[method]().SerializeToString()
+            if isinstance(response := self.handlers[method](), error_details_pb2.ErrorInfo):
+                status = status_pb2.Status(code=grpc.StatusCode.INTERNAL.value[0], message="planned")
+                status.details.add().Pack(response)
+                context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
+                context.abort(grpc.StatusCode.INTERNAL, status.message)
+            return response.SerializeToString()
         header = kv.ResponseHeader(epoch=self.topology.epoch, positions=[kv.Position(partition=3, index=41, table_epoch=1)])
         return (kv.SetResponse(header=header, version=self.port) if method == "Set" else kv.GetResponse()).SerializeToString()
 
@@ -250,6 +264,42 @@ class Following(unittest.TestCase):
         for _ in range(5):  # The tasks are cancelled in random order.
             asyncio.run(main())
         self.assertEqual(versions, [node.port] * 100)
+
+    def test_a_renewal_does_not_queue_behind_uploads(self):
+        node = self.start("n1.test:1", admin.Topology())
+        table = self.table("n1.test:1")
+        with table.lock("l"):
+            table.set("k", bytes(2**20))
+            self.until(lambda: node.peers["Renew"])
+        self.assertNotIn(node.peers["Set"][0], node.peers["Renew"])
+
+    def test_a_lease_outlasts_an_internal_error(self):
+        node = self.start("n1.test:1", admin.Topology())
+        responses = [error_details_pb2.ErrorInfo(reason="INTERNAL")]
+        node.handlers["Renew"] = lambda: responses.pop() if responses else locking.RenewResponse(held=True)
+        with self.table("n1.test:1").lock("l", lease=20) as lease:
+            self.until(lambda: len(node.peers["Renew"]) > 1 or not lease.held)
+            self.assertTrue(lease.held)
+
+    def test_the_connections_of_a_burst_are_closed_after_it(self):
+        sockets, connect, burst = [], socket.create_connection, threading.Barrier(3, timeout=60)
+
+        def record(*arguments):
+            sockets.append(connect(*arguments))
+            return sockets[-1]
+
+        def respond_to_all_at_once():
+            burst.wait()
+            return kv.GetResponse()
+
+        self.enterContext(mock.patch("socket.create_connection", record))
+        self.enterContext(mock.patch("aitta._grpc._MAX_CALLS", 1))
+        self.start("n1.test:1", topology()).handlers["Get"] = respond_to_all_at_once
+        table = self.table("n1.test:1")
+        with ThreadPoolExecutor(3) as threads:
+            self.assertEqual(list(threads.map(table.get, "abc")), [None] * 3)
+        self.until(lambda: sum(each.fileno() >= 0 for each in sockets) == 1)
+        self.assertEqual(self.served_by(table), "n1.test:1")
 
     def test_a_drop_is_not_repeated(self):
         node = self.start("n1.test:1", admin.Topology())

@@ -1,10 +1,8 @@
 import { createConnection } from 'node:net';
-import { debuglog } from 'node:util';
-import { Metadata } from '@grpc/grpc-js';
 import { parseAddress, type Address } from './address.js';
-import { Admin, HEALTH_CHECK, type Method } from './api.js';
+import { Admin, type Method } from './api.js';
 import type { Credentials } from './credentials.js';
-import { Endpoint, type Channel } from './endpoint.js';
+import { debug, Endpoint, type Channel } from './endpoint.js';
 import { Failure } from './failure.js';
 import { NodeState, type Node, type Topology } from './generated/aitta/v1/admin.js';
 import type { Lifetime } from './lifetime.js';
@@ -16,13 +14,11 @@ const POLL_MS = 10_000;
 const MAX_PROBE_PAUSE_MS = 60_000;
 const TIMEOUT_MS = 5_000;
 
-const debug = debuglog('aitta');
-
 /**
  * Keeps the router's members and routes up to date, in the background. It polls, because a stream would keep the process alive.
  *
- * An advertised address may lead nowhere, or to another cluster, as 127.0.0.1:7400 does at the other end of a tunnel. So it is
- * used only after it has confirmed the cluster's id, in a request that has no token.
+ * An advertised address may lead nowhere, or to another cluster, as 127.0.0.1:7400 does at the other end of a tunnel. So it
+ * becomes a member only after it has confirmed the cluster's id. Channel repeats that check for each connection.
  */
 export class Discovery {
   readonly #router: Router;
@@ -134,9 +130,9 @@ export class Discovery {
   async #admit(node: Node, clusterId: string): Promise<void> {
     for (const address of this.#addressesOf(node)) {
       if (!(await this.#acceptsConnections(address))) continue;
-      const endpoint = new Endpoint(address, this.#credentials, this.#lifetime);
+      const endpoint = new Endpoint(address, this.#credentials, this.#lifetime, clusterId);
       try {
-        const failure = await endpoint.channel('calls').call(HEALTH_CHECK, HEALTH_CHECK.encode(`cluster/${clusterId}`), new Metadata(), TIMEOUT_MS);
+        const failure = await endpoint.channel('calls').checkCluster();
         if (failure) debug('%s is not used: %s', address.text, failure.details);
         else if (this.#isStillWanted(node.id, address, clusterId)) return this.#router.setMembers(new Map(this.#router.members).set(node.id, endpoint));
       } finally {

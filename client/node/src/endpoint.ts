@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { debuglog } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import type { Address } from './address.js';
-import type { Method } from './api.js';
+import { HEALTH_CHECK, type Method } from './api.js';
 import type { Credentials } from './credentials.js';
 import { Failure } from './failure.js';
 import type { Lifetime } from './lifetime.js';
@@ -9,9 +10,9 @@ import type { Lifetime } from './lifetime.js';
 /** Each purpose has connections of its own, so that neither streams nor large values keep a lock's renewal waiting. */
 export type Purpose = 'calls' | 'locks' | 'streams';
 
+export const debug = debuglog('aitta');
+
 const CHANNEL_OPTIONS: grpc.ChannelOptions = {
-  // For a name that has the addresses of several nodes.
-  'grpc.service_config': JSON.stringify({ loadBalancingConfig: [{ round_robin: {} }], methodConfig: [] }),
   'grpc.service_config_disable_resolution': 1,
   'grpc.dns_min_time_between_resolutions_ms': 1_000,
   'grpc.enable_retries': 0,
@@ -24,11 +25,19 @@ const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   'grpc.max_receive_message_length': -1,
 };
 
+/** For a given name, which may have the addresses of several nodes. A learned one has one connection, which can be confirmed. */
+const ROUND_ROBIN = { 'grpc.service_config': JSON.stringify({ loadBalancingConfig: [{ round_robin: {} }], methodConfig: [] }) };
+
 /** Calls beyond a connection's limit wait without an error. The limit is 1,024 for a node, and often 100 for a proxy. */
 const STREAMS_PER_CHANNEL = 90;
 
 /** grpc-js has no connect timeout, and does not resolve a name again while it waits for an address that has gone silent. */
 const CONNECT_TIMEOUT_MS = 10_000;
+
+const CONFIRM_TIMEOUT_MS = 5_000;
+const CONFIRM_PAUSE_MS = 1_000;
+
+const { READY } = grpc.connectivityState;
 
 /** A gRPC channel to one endpoint. Each call is one attempt. */
 export class Channel {
@@ -38,6 +47,8 @@ export class Channel {
   readonly #lifetime: Lifetime;
   #client: grpc.Client;
   #connectingSince?: number;
+  /** For a learned endpoint: what is known of the current connection. Absent while there is none. */
+  #connection?: { isConfirmed: boolean; nextCheck: number };
 
   constructor(readonly endpoint: Endpoint, open: () => grpc.Client, lifetime: Lifetime) {
     this.#open = open;
@@ -47,7 +58,7 @@ export class Channel {
 
   /** Begins to connect if necessary, and returns whether a call would be sent at once. */
   connect(): boolean {
-    const isReady = this.#client.getChannel().getConnectivityState(true) === grpc.connectivityState.READY;
+    const isReady = this.#client.getChannel().getConnectivityState(true) === READY;
     this.#connectingSince = isReady ? undefined : (this.#connectingSince ?? performance.now());
     if (this.#connectingSince !== undefined && performance.now() > this.#connectingSince + CONNECT_TIMEOUT_MS) {
       this.#client.close();
@@ -55,7 +66,12 @@ export class Channel {
       this.#connectingSince = undefined;
       return this.connect();
     }
-    return isReady;
+    return isReady && (this.endpoint.clusterId === undefined || this.#confirm());
+  }
+
+  /** Asks, without the token, whether the endpoint belongs to its cluster. */
+  checkCluster(): Promise<Failure | void> {
+    return this.call(HEALTH_CHECK, HEALTH_CHECK.encode(`cluster/${this.endpoint.clusterId}`), new grpc.Metadata(), CONFIRM_TIMEOUT_MS);
   }
 
   call<Response>(method: Method<never, Response>, request: Buffer, metadata: grpc.Metadata, timeoutMs: number, signal?: AbortSignal): Promise<Response | Failure> {
@@ -92,6 +108,24 @@ export class Channel {
     this.#client.close();
   }
 
+  /** Begins a check if necessary, and returns whether the current connection has passed one. gRPC reconnects unasked. */
+  #confirm(): boolean {
+    if (!this.#connection) this.#client.getChannel().watchConnectivityState(READY, Infinity, () => (this.#connection = undefined));
+    const connection = (this.#connection ??= { isConfirmed: false, nextCheck: 0 });
+    if (!connection.isConfirmed && performance.now() >= connection.nextCheck) {
+      connection.nextCheck = Infinity;
+      this.checkCluster().then(
+        (failure) => {
+          if (failure) debug('%s is not used: %s', this.endpoint.address.text, failure.details);
+          connection.isConfirmed = !failure;
+          connection.nextCheck = performance.now() + CONFIRM_PAUSE_MS;
+        },
+        () => {}, // The client was closed.
+      );
+    }
+    return connection.isConfirmed;
+  }
+
   #failure(error: grpc.ServiceError): Failure {
     const failure = Failure.of(error);
     if (failure.isTransient) this.endpoint.failedAt = performance.now();
@@ -111,7 +145,8 @@ export class Endpoint {
   readonly #security: ReturnType<Credentials['channelTo']>;
   readonly #lifetime: Lifetime;
 
-  constructor(readonly address: Address, credentials: Credentials, lifetime: Lifetime) {
+  /** @param clusterId for a learned address: each connection must confirm this id before it carries a request or the token */
+  constructor(readonly address: Address, credentials: Credentials, lifetime: Lifetime, readonly clusterId?: string) {
     this.#security = credentials.channelTo(address);
     this.#lifetime = lifetime;
   }
@@ -121,7 +156,7 @@ export class Endpoint {
     const free = channels.find(({ streams }) => streams < STREAMS_PER_CHANNEL);
     if (free) return free;
     // Channels with equal options would share a connection.
-    const options = { ...CHANNEL_OPTIONS, ...this.#security.options, 'aitta.connection': randomUUID() };
+    const options = { ...CHANNEL_OPTIONS, ...(this.clusterId === undefined && ROUND_ROBIN), ...this.#security.options, 'aitta.connection': randomUUID() };
     const channel = new Channel(this, () => new grpc.Client(`dns:///${this.address.text}`, this.#security.credentials, options), this.#lifetime);
     channels.push(channel);
     return channel;

@@ -11,6 +11,9 @@ import * as grpc from '@grpc/grpc-js';
 import { connect, OutcomeUnknownError } from 'aitta-client';
 import { AdminDefinition, NodeState, Role } from './node_modules/aitta-client/dist/generated/aitta/v1/admin.js';
 import { KeyError_Kind, KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
+import { LockingDefinition } from './node_modules/aitta-client/dist/generated/aitta/v1/lock.js';
+import { ErrorInfo } from './node_modules/aitta-client/dist/generated/google/rpc/error_details.js';
+import { Status } from './node_modules/aitta-client/dist/generated/google/rpc/status.js';
 import { slotOf } from './node_modules/aitta-client/dist/routes.js';
 
 const VECTORS = JSON.parse(readFileSync(new URL('routing.json', import.meta.url), 'utf8'));
@@ -27,18 +30,18 @@ dns.promises.lookup = async (name) => {
 async function startNode(t, cluster, at = '127.0.0.1:0') {
   const server = new grpc.Server();
   const node = { requests: [], tokens: new Set(), probes: 0, stop: () => server.forceShutdown() };
-  node.handlers = { getTopology: () => cluster, listNodes: () => cluster };
+  node.handlers = { getTopology: () => cluster, listNodes: () => cluster, acquire: () => ({ acquired: true, ifHeld: {} }), renew: () => ({ held: true }) };
   const serve = (path, decode, respond) => {
-    const handle = ({ request, metadata }, done) => {
-      metadata.get('authorization').forEach((token) => node.tokens.add(token));
-      Promise.resolve(request).then(respond).then((response) => done(null, Buffer.from(response)), done);
+    const handle = (call, done) => {
+      call.metadata.get('authorization').forEach((token) => node.tokens.add(token));
+      Promise.try(respond, call.request, call.getPeer()).then((response) => done(null, Buffer.from(response)), done);
     };
     server.register(path, handle, (bytes) => bytes, decode, 'unary');
   };
-  for (const { fullName, methods } of [KvDefinition, AdminDefinition]) {
+  for (const { fullName, methods } of [KvDefinition, LockingDefinition, AdminDefinition]) {
     for (const [key, { name, requestType, responseType }] of Object.entries(methods)) {
-      serve(`/${fullName}/${name}`, requestType.decode, (request) => {
-        node.requests.push({ method: key, ...request });
+      serve(`/${fullName}/${name}`, requestType.decode, (request, peer) => {
+        node.requests.push({ method: key, peer, ...request });
         const response = { header: { epoch: cluster.epoch }, value: Buffer.from(node.address), found: true, ...node.handlers[key]?.(request) };
         return responseType.encode(responseType.fromPartial(response)).finish();
       });
@@ -53,8 +56,14 @@ async function startNode(t, cluster, at = '127.0.0.1:0') {
   return Object.assign(node, { port, address: at.replace(/\d+$/, port) });
 }
 
-function fail(code) {
-  throw Object.assign(new Error('the mock fails'), { code });
+/** Only the error of a node has a reason. */
+function fail(code, reason) {
+  const metadata = new grpc.Metadata();
+  if (reason) {
+    const details = [{ typeUrl: 'type.googleapis.com/google.rpc.ErrorInfo', value: ErrorInfo.encode(ErrorInfo.create({ reason })).finish() }];
+    metadata.set('grpc-status-details-bin', Buffer.from(Status.encode(Status.create({ code, details })).finish()));
+  }
+  throw Object.assign(new Error('the mock fails'), { code, metadata });
 }
 
 const newCluster = (clusterId = 'ours') => ({ clusterId, epoch: 1, nodes: [] });
@@ -116,6 +125,36 @@ describe('a client', { concurrency: true }, () => {
     const table = (await clientOf(t, tunnel.address, { token: 'secret' })).table();
     await until(t, async () => (await servedBy(table)) && stranger.probes > 1);
     deepEqual([[...tunnel.tokens], [...stranger.tokens], stranger.requests], [['Bearer secret'], [], []]);
+  });
+
+  it('sends nothing to another cluster that has taken over a learned address, and returns to the address with its own', LIMIT, async (t) => {
+    const cluster = newCluster();
+    const [given, learned] = [await startNode(t, cluster), await startNode(t, cluster, '127.0.0.3:0')];
+    advertise(cluster, given, learned);
+    Object.assign(cluster, {
+      tables: [{ name: 'default', options: { defaultReadConsistency: ReadConsistency.STRONG } }],
+      partitions: [{ table: 'default', lastSlot: 16_383, replicas: [{ node: learned.address, role: Role.PRIMARY }] }],
+    });
+    const table = (await clientOf(t, given.address, { token: 'secret' })).table();
+    await until(t, async () => (await servedBy(table)) === learned.address);
+    learned.stop();
+    const stranger = await startNode(t, newCluster('theirs'), learned.address);
+    await until(t, async () => (await servedBy(table)) && (stranger.probes > 1 || stranger.tokens.size > 0));
+    deepEqual([[...stranger.tokens], stranger.requests], [[], []]);
+    stranger.stop();
+    await startNode(t, cluster, learned.address);
+    await until(t, async () => (await servedBy(table)) === learned.address);
+  });
+
+  it('renews a lease on a connection without uploads, and again after an internal error', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.renew = () => (requestsOf(node, 'renew').length > 1 ? { held: true } : fail(grpc.status.INTERNAL, 'INTERNAL'));
+    const table = (await clientOf(t, node.address)).table();
+    await using lease = await table.lock('l', { leaseMs: 20_000 });
+    await table.set('k', Buffer.alloc(2 ** 20));
+    await until(t, () => requestsOf(node, 'renew').length > 1 || !lease.held);
+    ok(lease.held);
+    ok(requestsOf(node, 'renew').every(({ peer }) => peer !== requestsOf(node, 'set')[0].peer));
   });
 
   it('computes the slots of the test vectors', () => {

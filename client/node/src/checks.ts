@@ -66,7 +66,7 @@ export function boolean(given: unknown, name: string): boolean {
 
 export function text(given: unknown, name: string): string {
   if (typeof given !== 'string') throw wrongType(given, name, 'a string');
-  if (/\p{Surrogate}/u.test(given)) throw new RangeError(`${name} has a lone surrogate, which UTF-8 cannot encode`);
+  if (!given.isWellFormed()) throw new RangeError(`${name} has a lone surrogate, which UTF-8 cannot encode`);
   return given;
 }
 

@@ -18,7 +18,7 @@ export interface SecurityOptions {
   allowPlaintextCredentials?: boolean;
 }
 
-/** TLS forbids an IP address as the server name indication, and Node.js 26 enforces that, but grpc-js always sends a name. */
+/** TLS forbids an IP address as the server name indication, and Node.js enforces that, but grpc-js always sends a name. */
 const NO_SERVER_NAME = 'ip-address.invalid';
 
 const pem = check.nonEmpty(check.copiedBytes);

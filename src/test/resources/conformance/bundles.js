@@ -39,7 +39,7 @@ test('import and require have the same classes', () => {
 });
 
 test('TypeScript that is compiled to CommonJS', () => {
-  node(require.resolve('typescript/bin/tsc'), '--strict', '--module', 'commonjs', '--target', 'es2022', '--lib', 'es2022', '--skipLibCheck', 'app.ts');
+  node('../node_modules/.bin/tsc', '--strict', '--module', 'commonjs', '--target', 'es2022', '--lib', 'es2022', '--types', 'node', '--skipLibCheck', 'app.ts');
   equal(node('--no-warnings', 'app.js'), OUTPUT);
 });
 

@@ -226,7 +226,7 @@ test('a token without TLS stays on loopback', async () => {
   await (await aitta.connect('192.0.2.1:7400', { token: 'secret', allowPlaintextCredentials: true })).close();
 });
 
-test('TLS to an IP address sends no server name that Node.js 26 rejects', async (t) => {
+test('TLS to an IP address sends no server name that Node.js rejects', async (t) => {
   const tlsConnect = t.mock.method(tls, 'connect');
   const other = await aitta.connect(`127.0.0.1:${process.env.PORT}`, SECURE);
   t.after(() => other.close());

@@ -136,7 +136,7 @@ def java(paths: Sequence[str]) -> Iterator[Finding]:
 
     for (root, tests), files in grouped(paths, unit).items():
         checks = [f"-Xep:{name}:OFF" for name in DISABLED_CHECKS] + (["-Xep:NullAway:OFF", *NULLAWAY[1:]] if tests else NULLAWAY)
-        options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-Xlint:unchecked,rawtypes,fallthrough,try,static",
+        options = ["--release", "25", "-encoding", "UTF-8", "-proc:none", "-Xlint:unchecked,rawtypes,fallthrough,try,static",
                    "-Xmaxerrs", "10000", "-Xmaxwarns", "10000", "-XDcompilePolicy=simple", "--should-stop=ifError=FLOW",
                    "--should-stop=ifNoError=FLOW", "-processorpath", plugins, "-classpath", os.pathsep.join(classes)]
         if root not in (MAIN_JAVA, "src/test/java/"):
@@ -186,9 +186,9 @@ def javascript(paths: Sequence[str]) -> Iterator[Finding]:
                 raise Failure(f"{package}/generate.mjs has failed:\n{done.stdout}")
     for in_browser, files in grouped(sources, lambda path: path.startswith(BROWSER)).items():
         platform = (["--module", "ES2022", "--moduleResolution", "bundler", "--lib", "ES2023,DOM,DOM.Iterable", "--typeRoots", "none"]
-                    if in_browser else ["--module", "NodeNext", "--lib", "ES2023,ESNext.Disposable", "--types", "node"])
+                    if in_browser else ["--module", "NodeNext", "--lib", "ES2025,ESNext.Disposable", "--types", "node"])
         yield from findings_of(
-            [programs / "tsc", "--noEmit", "--strict", "--allowJs", "--checkJs", "--skipLibCheck", "--target", "ES2022", *platform, *files],
+            [programs / "tsc", "--noEmit", "--strict", "--allowJs", "--checkJs", "--skipLibCheck", "--target", "ES2025", *platform, *files],
             r"^(?P<path>.+?)\((?P<line>\d+),\d+\): error (?P<rule>TS\d+): (?P<message>.*(?:\n .*)*)", error_statuses=(1, 2))
 
 

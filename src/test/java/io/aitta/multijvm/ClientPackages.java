@@ -29,7 +29,7 @@ record ClientPackages(Path dir) {
             "$SOURCE/client/build" node .
             echo '{"type": "module"}' >package.json
             npm install --loglevel=error --prefer-offline --no-audit --no-fund ./aitta-client-*.tgz \\
-                esbuild@0.28.2 typescript@5.9.3 @types/node@20.19.43
+                esbuild@0.28.2 typescript@7.1.2 @types/node@26.6.13
 
             mkdir -p go/src
             jar xf "$SOURCE"/target/lib/protobuf-java-[0-9]*.jar google/protobuf/descriptor.proto

@@ -19,8 +19,7 @@ public final class AbortableSocket {
             IncomingConnection incoming, SharedKillSwitch killSwitch) {
         var watched = Flow.of(ByteString.class)
                 .via(killSwitch.<ByteString>flow())
-                .watchTermination(
-                        (unused, done) -> done.toCompletableFuture().exceptionally(lost -> Done.getInstance()));
+                .watchTermination((_, done) -> done.toCompletableFuture().exceptionally(lost -> Done.getInstance()));
         return watched.via(incoming.flow())
                 .viaMat(watched, (output, input) -> output.thenCombine(input, (done, too) -> done));
     }

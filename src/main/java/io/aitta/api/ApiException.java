@@ -34,6 +34,7 @@ import org.slf4j.LoggerFactory;
  * The error of a request, or of one key in it, as the API reports it. It has no stack trace, because it is a response,
  * not a bug.
  */
+@SuppressWarnings("ThrowableEqualsHashCode") // an error is also a value: the outcome of one key of a batch
 public final class ApiException extends RuntimeException {
     static final String DOMAIN = "aitta.io";
     private static final long serialVersionUID = 1L;

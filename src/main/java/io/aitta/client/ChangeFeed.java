@@ -210,7 +210,7 @@ public final class ChangeFeed implements Flow.Publisher<Change>, AutoCloseable {
         subscribe(new Flow.Subscriber<Change>() {
             @Override
             public void onSubscribe(Flow.Subscription subscription) {
-                end.whenComplete((unused, why) -> subscription.cancel());
+                end.whenComplete((_, why) -> subscription.cancel());
                 subscription.request(Long.MAX_VALUE);
             }
 

@@ -97,7 +97,7 @@ public final class Election {
         }
 
         void start() {
-            end.whenComplete((unused, failure) -> stream.close());
+            end.whenComplete((_, failure) -> stream.close());
             stream.request(1);
             stream.start();
         }

@@ -164,7 +164,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     private CompletableFuture<?> abortForClose() {
         CompletableFuture<?> release = abort();
         // Fail the wait only now, because the release first waits for a response.
-        return release.whenComplete((unused, failure) -> closed());
+        return release.whenComplete((_, failure) -> closed());
     }
 
     /**
@@ -173,7 +173,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
      */
     private synchronized CompletableFuture<?> abort() {
         if (released == null) {
-            released = Locks.settled(responded, Locks.COURTESY_WAIT).thenCompose(unused -> {
+            released = Locks.settled(responded, Locks.COURTESY_WAIT).thenCompose(_ -> {
                 stream.close();
                 return scope.locks().release(claim, scope.deadline());
             });

@@ -307,7 +307,7 @@ final class RetryingInvoker {
             long left = deadlineNanos - System.nanoTime();
             var started = new CompletableFuture<Void>();
             boolean fetches = start.enqueue(started);
-            started.whenComplete((unused, failure) -> guarded(() -> {
+            started.whenComplete((_, failure) -> guarded(() -> {
                 if (failure == null) {
                     send();
                 } else if (failure instanceof TimeoutException) {

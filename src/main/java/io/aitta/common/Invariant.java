@@ -1,5 +1,6 @@
 package io.aitta.common;
 
+import com.google.errorprone.annotations.FormatMethod;
 import java.util.Locale;
 
 /**
@@ -37,6 +38,8 @@ public final class Invariant {
      * @param what describes the violation, as a format string for the two numbers
      * @throws Broken unless {@code holds}
      */
+    @SuppressWarnings(
+            "FormatStringAnnotation") // a format method needs varargs, which would box the numbers in each call
     public static void check(boolean holds, String what, long first, long second) {
         if (!holds) {
             throw broken(what, first, second);
@@ -47,6 +50,7 @@ public final class Invariant {
      * @param what describes the violation, as a format string for the values
      * @throws Broken unless {@code holds}
      */
+    @FormatMethod
     public static void check(boolean holds, String what, Object... values) {
         if (!holds) {
             throw broken(what, values);
@@ -54,6 +58,7 @@ public final class Invariant {
     }
 
     /** The exception for a branch that must not be reached. {@code what} is a format string for the values. */
+    @FormatMethod
     public static Broken broken(String what, Object... values) {
         return new Broken(String.format(Locale.ROOT, what, values));
     }

@@ -91,7 +91,7 @@ final class RememberedRequests {
     /** Reads the rows that {@link #find} needs, for a {@link Trial}, whose rows may be invented. */
     void touch() {
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            var unused = rowIn(bucket);
+            var _ = rowIn(bucket);
         }
     }
 

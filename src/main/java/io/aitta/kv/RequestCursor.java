@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.BatchOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -202,7 +203,7 @@ public final class RequestCursor {
                             ? fromOwnSession(request.operations().get(outcomes.size()))
                             : outcome.toByteArray());
         }
-        return outcomes;
+        return Collections.unmodifiableList(outcomes);
     }
 
     /**

@@ -161,7 +161,7 @@ public final class TopologyPlacements implements Placements {
         var voters = now.group(partition).map(PartitionInfo::voters).orElse(List.of());
         // Among equally near nodes, a voter goes first: the learner of a move may have no data yet.
         return holdersOf(partition).stream()
-                .sorted(Comparator.comparing((NodeId holder) -> Zones.distance(
+                .sorted(Comparator.comparingInt((NodeId holder) -> Zones.distance(
                                 zone, now.node(holder).map(NodeInfo::zone).orElse("")))
                         .thenComparing(holder -> !voters.contains(holder)))
                 .toList();

@@ -271,7 +271,7 @@ final class ActiveOrchestrator extends Phase {
     private @Nullable Work takeWork() {
         if (!registrations.isEmpty()) {
             NodeId first = registrations.keySet().iterator().next();
-            return new Work.Register(registrations.remove(first));
+            return new Work.Register(requireNonNull(registrations.remove(first)));
         }
         if (!overdue.isEmpty()) {
             var commands = overdue;
@@ -396,30 +396,34 @@ final class ActiveOrchestrator extends Phase {
         Work settled = requireNonNull(work, "no change is being written");
         boolean hadResponded = hasResponded;
         work = null;
-        if (result instanceof Resolved.Committed committed) {
-            recent.markDone(committed.change());
-            if (!(settled instanceof Work.Report)) {
-                var history = committed.change().getHistory();
-                history.getChangesList().forEach(change -> log().info("Epoch {}: {}", history.getEpoch(), change));
+        switch (result) {
+            case Resolved.Committed committed -> {
+                recent.markDone(committed.change());
+                if (!(settled instanceof Work.Report)) {
+                    var history = committed.change().getHistory();
+                    history.getChangesList().forEach(change -> log().info("Epoch {}: {}", history.getEpoch(), change));
+                }
+                adoptTopology(committed.now(), committed.since());
+                if (!hadResponded) {
+                    finish(settled, true);
+                }
             }
-            adoptTopology(committed.now(), committed.since());
-            if (!hadResponded) {
-                finish(settled, true);
+            case Resolved.Superseded lost -> {
+                adoptTopology(lost.now(), lost.since());
+                if (!hadResponded) {
+                    begin(settled);
+                }
             }
-        } else if (result instanceof Resolved.Superseded lost) {
-            adoptTopology(lost.now(), lost.since());
-            if (!hadResponded) {
-                begin(settled);
+            case Resolved.Forgotten forgotten -> {
+                adoptTopology(forgotten.now(), forgotten.since());
+                if (!(settled instanceof Work.Admin admin)) {
+                    begin(settled);
+                } else if (!hadResponded) {
+                    admin.waiting().respond(new OrchestratorReply.Unknown("its epoch is no longer in the history"));
+                }
             }
-        } else if (result instanceof Resolved.Forgotten forgotten) {
-            adoptTopology(forgotten.now(), forgotten.since());
-            if (!(settled instanceof Work.Admin admin)) {
-                begin(settled);
-            } else if (!hadResponded) {
-                admin.waiting().respond(new OrchestratorReply.Unknown("its epoch is no longer in the history"));
-            }
-        } else {
-            Invariant.checkKind(result, result instanceof Resolved.Dropped);
+            case Resolved.Dropped _ -> {}
+            case Resolved.Undecided _ -> throw Invariant.broken("an undecided change was settled");
         }
     }
 
@@ -434,14 +438,14 @@ final class ActiveOrchestrator extends Phase {
     // ---- replies ------------------------------------------------------------------------------------------------
 
     private void finish(Work done, boolean changed) {
-        if (done instanceof Work.Register register) {
-            respond(register.hello());
-        } else if (done instanceof Work.Reconcile) {
-            reconciler.written(changed);
-        } else if (done instanceof Work.Admin admin) {
-            respond(admin.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
-        } else {
-            Invariant.checkKind(done, done instanceof Work.Report || done instanceof Work.Supervise);
+        switch (done) {
+            case Work.Register register -> respond(register.hello());
+            case Work.Reconcile _ -> reconciler.written(changed);
+            case Work.Admin admin ->
+                respond(
+                        admin.waiting(),
+                        new OrchestratorReply.Done(topology.epoch().value()));
+            case Work.Report _, Work.Supervise _ -> {}
         }
     }
 

@@ -3,7 +3,6 @@ package io.aitta.orchestrator;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.platform.config.CborMessage;
 import io.aitta.platform.health.ClusterMembers;
@@ -312,51 +311,40 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     }
 
     private void carryOut(JoinerAction action) {
-        if (action instanceof JoinerAction.Greet greet) {
-            send(greet.address(), Greeting.of(greet.greeting()));
-        } else if (action instanceof JoinerAction.OfferSuccessor offer) {
-            send(offer.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(offer.topology()))));
-        } else if (action instanceof JoinerAction.Probe probe) {
-            probe(probe.address());
-        } else if (action instanceof JoinerAction.ReportWait wait) {
-            listener.waits(wait.why());
-        } else if (action instanceof JoinerAction.SetFence fence) {
-            listener.setFence(fence.why());
-        } else if (action instanceof JoinerAction.ReportConflict conflict) {
-            log().error(conflict.message());
-        } else if (action instanceof JoinerAction.Introduce introduce) {
-            listener.found(introduce.member(), introduce.host(), introduce.replicationPort());
-        } else if (action instanceof JoinerAction.Begin) {
-            log().info("This node begins the cluster; others join it");
-            join(self);
-        } else if (action instanceof JoinerAction.Join join) {
-            join(addressOf(join.address()));
-        } else if (action instanceof JoinerAction.SlowDown) {
-            timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ofNanos(Joiner.TICK_AS_MEMBER));
-        } else if (action instanceof JoinerAction.Exit exit) {
-            exit(exit);
-        } else {
-            throw Invariant.unknownKind(action);
+        switch (action) {
+            case JoinerAction.Greet greet -> send(greet.address(), Greeting.of(greet.greeting()));
+            case JoinerAction.OfferSuccessor offer ->
+                send(offer.address(), new Successor(ByteString.copyFrom(TopologyCodec.encode(offer.topology()))));
+            case JoinerAction.Probe probe -> probe(probe.address());
+            case JoinerAction.ReportWait wait -> listener.waits(wait.why());
+            case JoinerAction.SetFence fence -> listener.setFence(fence.why());
+            case JoinerAction.ReportConflict conflict -> log().error(conflict.message());
+            case JoinerAction.Introduce introduce ->
+                listener.found(introduce.member(), introduce.host(), introduce.replicationPort());
+            case JoinerAction.Begin _ -> {
+                log().info("This node begins the cluster; others join it");
+                join(self);
+            }
+            case JoinerAction.Join join -> join(addressOf(join.address()));
+            case JoinerAction.SlowDown _ ->
+                timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ofNanos(Joiner.TICK_AS_MEMBER));
+            case JoinerAction.Exit exit -> exit(exit);
         }
     }
 
     private void exit(JoinerAction.Exit exit) {
-        if (exit instanceof JoinerAction.Stop stop) {
-            listener.rejected(stop.message());
-        } else if (exit instanceof JoinerAction.StopAsUnreachable unreachable) {
-            listener.unreachableFrom(unreachable.seed());
-        } else if (exit instanceof JoinerAction.RestartToForce) {
-            listener.mayForce();
-        } else if (exit instanceof JoinerAction.RestartToForget) {
-            listener.mustForgetCluster();
-        } else if (exit instanceof JoinerAction.RestartToMerge merge) {
-            log().warn(
-                            "{} other nodes, {} among them, formed the cluster too; this node restarts and joins them",
-                            merge.members(),
-                            merge.address());
-            listener.mustRestart();
-        } else {
-            throw Invariant.unknownKind(exit);
+        switch (exit) {
+            case JoinerAction.Stop stop -> listener.rejected(stop.message());
+            case JoinerAction.StopAsUnreachable unreachable -> listener.unreachableFrom(unreachable.seed());
+            case JoinerAction.RestartToForce _ -> listener.mayForce();
+            case JoinerAction.RestartToForget _ -> listener.mustForgetCluster();
+            case JoinerAction.RestartToMerge merge -> {
+                log().warn(
+                                "{} other nodes, {} among them, formed the cluster too; this node restarts and joins them",
+                                merge.members(),
+                                merge.address());
+                listener.mustRestart();
+            }
         }
     }
 

@@ -65,24 +65,21 @@ public final class PersistentState {
 
     /** @throws IllegalStateException if the event cannot follow what came before: the binlog is corrupt */
     public PersistentState evolve(BinlogEvent event) {
-        if (event instanceof BinlogEvent.Bootstrapped bootstrapped) {
-            log.bootstrap(bootstrapped.membership());
-        } else if (event instanceof BinlogEvent.BallotCast ballot) {
-            castBallot(ballot);
-        } else if (event instanceof BinlogEvent.VoteLost lost) {
-            voteLost = Optional.of(lost);
-        } else if (event instanceof BinlogEvent.Appended appended) {
-            log.append(appended.entries());
-            regainVote();
-        } else if (event instanceof BinlogEvent.CheckpointTaken taken) {
-            checkpoint = LogIndex.max(checkpoint, taken.index());
-            log.trimTo(taken.keepFrom().plus(-1));
-            log.mergeOldSpans();
-        } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
-            install(installed);
-        } else {
-            Invariant.checkKind(
-                    event, event instanceof BinlogEvent.HistoryTrimmed || event instanceof BinlogEvent.HistoryFetched);
+        switch (event) {
+            case BinlogEvent.Bootstrapped bootstrapped -> log.bootstrap(bootstrapped.membership());
+            case BinlogEvent.BallotCast ballot -> castBallot(ballot);
+            case BinlogEvent.VoteLost lost -> voteLost = Optional.of(lost);
+            case BinlogEvent.Appended appended -> {
+                log.append(appended.entries());
+                regainVote();
+            }
+            case BinlogEvent.CheckpointTaken taken -> {
+                checkpoint = LogIndex.max(checkpoint, taken.index());
+                log.trimTo(taken.keepFrom().plus(-1));
+                log.mergeOldSpans();
+            }
+            case BinlogEvent.SnapshotInstalled installed -> install(installed);
+            case BinlogEvent.HistoryTrimmed _, BinlogEvent.HistoryFetched _ -> {}
         }
         return this;
     }

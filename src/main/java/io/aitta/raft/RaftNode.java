@@ -161,52 +161,45 @@ public final class RaftNode {
         Invariant.check(mayDecide(input), "input %s while events are being persisted", input);
         applied = commit;
         var ready = input instanceof Input.Durable ? pending.release() : new Ready();
-        if (input instanceof Input.Receive receive) {
-            receive(receive.from(), receive.message(), ready, nowNanos);
-        } else if (input instanceof Input.Durable) {
-            onDurable(ready, nowNanos);
-        } else if (input instanceof Input.Propose propose) {
-            if (requirePrimary(ready)) {
-                primary().propose(propose.batch(), ready, nowNanos);
+        switch (input) {
+            case Input.Receive receive -> receive(receive.from(), receive.message(), ready, nowNanos);
+            case Input.Durable _ -> onDurable(ready, nowNanos);
+            case Input.Propose propose -> {
+                if (requirePrimary(ready)) {
+                    primary().propose(propose.batch(), ready, nowNanos);
+                }
             }
-        } else if (input instanceof Input.WakeUp timer) {
-            wakeUp(Math.min(timer.dueNanos(), nowNanos), ready, nowNanos);
-        } else if (input instanceof Input.PeerUnreachable lost) {
-            peerUnreachable(lost.peer(), nowNanos);
-        } else if (input instanceof Input.PeerReachable reachable) {
-            peerReachable(reachable.peer(), ready, nowNanos);
-        } else if (input instanceof Input.ConfirmLease) {
-            if (primary != null) {
-                primary.confirmLease(ready, nowNanos);
+            case Input.WakeUp timer -> wakeUp(Math.min(timer.dueNanos(), nowNanos), ready, nowNanos);
+            case Input.PeerUnreachable lost -> peerUnreachable(lost.peer(), nowNanos);
+            case Input.PeerReachable reachable -> peerReachable(reachable.peer(), ready, nowNanos);
+            case Input.ConfirmLease _ -> {
+                if (primary != null) {
+                    primary.confirmLease(ready, nowNanos);
+                }
             }
-        } else if (input instanceof Input.TransferPrimary transfer) {
-            if (requirePrimary(ready)) {
-                primary().transfer(transfer.target(), ready, nowNanos);
+            case Input.TransferPrimary transfer -> {
+                if (requirePrimary(ready)) {
+                    primary().transfer(transfer.target(), ready, nowNanos);
+                }
             }
-        } else if (input instanceof Input.ChangeMembership change) {
-            if (requirePrimary(ready)) {
-                primary().change(change.change(), ready, nowNanos);
+            case Input.ChangeMembership change -> {
+                if (requirePrimary(ready)) {
+                    primary().change(change.change(), ready, nowNanos);
+                }
             }
-        } else if (input instanceof Input.LogRead read) {
-            if (primary != null) {
-                primary.logRead(read, ready, nowNanos);
+            case Input.LogRead read -> {
+                if (primary != null) {
+                    primary.logRead(read, ready, nowNanos);
+                }
             }
-        } else if (input instanceof Input.Bootstrap bootstrap) {
-            bootstrap(bootstrap.membership(), bootstrap.after(), ready, nowNanos);
-        } else if (input instanceof Input.Join join) {
-            join(join.atLeast(), ready);
-        } else if (input instanceof Input.Committed entry) {
-            committed(entry.term(), entry.index(), ready);
-        } else if (input instanceof Input.Forked forked) {
-            election.forked(forked.isFavorite(), nowNanos);
-        } else if (input instanceof Input.Recover recover) {
-            recover(recover.after(), ready, nowNanos);
-        } else if (input instanceof Input.SnapshotReady snapshot) {
-            snapshotReady(snapshot, ready, nowNanos);
-        } else if (input instanceof Input.StoreFlushed flushed) {
-            storeFlushed(flushed, ready);
-        } else {
-            Invariant.checkKind(input, input instanceof Input.SnapshotFailed);
+            case Input.Bootstrap bootstrap -> bootstrap(bootstrap.membership(), bootstrap.after(), ready, nowNanos);
+            case Input.Join join -> join(join.atLeast(), ready);
+            case Input.Committed entry -> committed(entry.term(), entry.index(), ready);
+            case Input.Forked forked -> election.forked(forked.isFavorite(), nowNanos);
+            case Input.Recover recover -> recover(recover.after(), ready, nowNanos);
+            case Input.SnapshotReady snapshot -> snapshotReady(snapshot, ready, nowNanos);
+            case Input.StoreFlushed flushed -> storeFlushed(flushed, ready);
+            case Input.SnapshotFailed _ -> {}
         }
         pending.withholdFrom(ready);
         return ready;
@@ -331,31 +324,25 @@ public final class RaftNode {
                 && !(message instanceof PeerMessage.PreVoteReply)) {
             return;
         }
-        if (message instanceof PeerMessage.Append append) {
-            entries.onAppend(from, append, ready, now);
-        } else if (message instanceof PeerMessage.AppendReply reply) {
-            if (!enterIfNewer(from, reply.term(), ready, now) && isOfMyTerm(reply)) {
-                primary().onReply(from, reply, ready, now);
+        switch (message) {
+            case PeerMessage.Append append -> entries.onAppend(from, append, ready, now);
+            case PeerMessage.AppendReply reply -> {
+                if (!enterIfNewer(from, reply.term(), ready, now) && isOfMyTerm(reply)) {
+                    primary().onReply(from, reply, ready, now);
+                }
             }
-        } else if (message instanceof PeerMessage.PreVote preVote) {
-            election.onPreVote(from, preVote, ready, now);
-            if (primary != null) {
-                primary.announceTo(from, ready, now);
+            case PeerMessage.PreVote preVote -> {
+                election.onPreVote(from, preVote, ready, now);
+                if (primary != null) {
+                    primary.announceTo(from, ready, now);
+                }
             }
-        } else if (message instanceof PeerMessage.PreVoteReply reply) {
-            election.onPreVoteReply(from, reply, ready, now);
-        } else if (message instanceof PeerMessage.RequestVote request) {
-            election.onRequestVote(from, request, ready, now);
-        } else if (message instanceof PeerMessage.VoteReply reply) {
-            election.onVoteReply(from, reply, ready, now);
-        } else if (message instanceof PeerMessage.SnapshotOffer offer) {
-            onSnapshotOffer(from, offer, ready, now);
-        } else if (message instanceof PeerMessage.TransferNow transfer) {
-            election.onTransferNow(from, transfer, ready, now);
-        } else if (message instanceof PeerMessage.Resigned resigned) {
-            election.onResigned(from, resigned, now);
-        } else {
-            throw Invariant.unknownKind(message);
+            case PeerMessage.PreVoteReply reply -> election.onPreVoteReply(from, reply, ready, now);
+            case PeerMessage.RequestVote request -> election.onRequestVote(from, request, ready, now);
+            case PeerMessage.VoteReply reply -> election.onVoteReply(from, reply, ready, now);
+            case PeerMessage.SnapshotOffer offer -> onSnapshotOffer(from, offer, ready, now);
+            case PeerMessage.TransferNow transfer -> election.onTransferNow(from, transfer, ready, now);
+            case PeerMessage.Resigned resigned -> election.onResigned(from, resigned, now);
         }
     }
 

@@ -2,6 +2,7 @@ package io.aitta.topology;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.FormatMethod;
 import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -57,6 +58,7 @@ public final class TopologyBuilder {
      * Adds a sentence to the topology's history. Every change needs a sentence: if there are none, the command counts
      * as having changed nothing, and no epoch is written.
      */
+    @FormatMethod
     public TopologyBuilder describe(String format, Object... arguments) {
         changes.add(String.format(Locale.ROOT, format, arguments));
         return this;

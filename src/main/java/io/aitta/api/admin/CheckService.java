@@ -130,12 +130,12 @@ record CheckService(
 
     private static CheckClusterResponse response(ClusterState cluster, List<CheckFinding> findings) {
         var sorted = findings.stream()
-                .sorted(Comparator.comparing(CheckFinding::getSeverityValue)
+                .sorted(Comparator.comparingInt(CheckFinding::getSeverityValue)
                         .reversed()
-                        .thenComparing(CheckFinding::getKindValue)
+                        .thenComparingInt(CheckFinding::getKindValue)
                         .thenComparing(CheckFinding::getNode)
                         .thenComparing(CheckFinding::getTable)
-                        .thenComparing(CheckFinding::getPartition))
+                        .thenComparingInt(CheckFinding::getPartition))
                 .toList();
         var counts = Counts.of(cluster.nodes(), cluster.partitions());
         var message = CheckClusterResponse.newBuilder()

@@ -57,8 +57,8 @@ final class AdminHandler {
                 Admin.class.getClassLoader(),
                 new Class<?>[] {Admin.class},
                 (proxy, called, arguments) -> service.apply((Message) arguments[0]));
-        var handler = AdminHandlerFactory.create(
-                intercepted, unused -> failure -> onFailure.apply(explained(failure)), system);
+        var handler =
+                AdminHandlerFactory.create(intercepted, _ -> failure -> onFailure.apply(explained(failure)), system);
         // The client's headers are left out: most clients accept gzip, and the handler would compress the response.
         var request =
                 HttpRequest.POST("/" + Admin.name + "/" + method.getName()).withEntity(GRPC, MessageFrame.of(message));

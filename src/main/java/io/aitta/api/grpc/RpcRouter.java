@@ -212,7 +212,7 @@ final class RpcRouter {
                         false,
                         stream.account().reserve(),
                         stream::consumed))
-                .mapMaterializedValue(unused -> NotUsed.getInstance());
+                .mapMaterializedValue(_ -> NotUsed.getInstance());
         var session = new PipelineStage(calls, admission, stream.account(), rights, origin);
         return streamingResponse(messages.via(session).map(reply -> (Message) reply), stream);
     }
@@ -374,7 +374,7 @@ final class RpcRouter {
         }
         return rights.whilePermitted(responses.map(Message.class::cast), message)
                 .mapError(toApiException(call.context()))
-                .watchTermination((unused, done) -> {
+                .watchTermination((_, done) -> {
                     done.whenComplete((end, failure) -> {
                         ticket.close();
                         if (failure == null) {

@@ -1,5 +1,7 @@
 package io.aitta.api.scan;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
@@ -219,7 +221,7 @@ public final class SlotReader {
     /** Returns the log index at which each partition was read since the last call, and forgets these indexes. */
     List<Position> takePositions() {
         return indexes.keySet().stream()
-                .map(partition -> RoutingTable.position(table.id(partition), indexes.remove(partition)))
+                .map(partition -> RoutingTable.position(table.id(partition), requireNonNull(indexes.remove(partition))))
                 .toList();
     }
 }

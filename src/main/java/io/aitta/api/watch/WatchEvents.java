@@ -14,6 +14,7 @@ import io.aitta.proto.v1.EventTurn;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.proto.v1.WatchResponse;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /** Converts changes to API events. */
@@ -95,7 +96,7 @@ final class WatchEvents {
                     .build());
             from = to;
         }
-        return parts;
+        return Collections.unmodifiableList(parts);
     }
 
     private static EventTurn turnOf(AppliedWrites writes) {

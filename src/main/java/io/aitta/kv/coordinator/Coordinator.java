@@ -258,14 +258,11 @@ public final class Coordinator {
     /** Releases the memory of the turn and of the sessions. */
     public void close() {
         writeSetMemory.set(0);
-        if (state instanceof Evaluating evaluating) {
-            evaluating.turn.close();
-        } else if (state instanceof Evaluated evaluated) {
-            evaluated.turn.close();
-        } else if (state instanceof Committing committing) {
-            committing.turn.close();
-        } else {
-            Invariant.checkKind(state, state instanceof Idle);
+        switch (state) {
+            case Evaluating evaluating -> evaluating.turn.close();
+            case Evaluated evaluated -> evaluated.turn.close();
+            case Committing committing -> committing.turn.close();
+            case Idle _ -> {}
         }
         if (sessions != null) {
             sessions.close();

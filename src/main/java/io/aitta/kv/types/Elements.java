@@ -24,6 +24,7 @@ import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -289,7 +290,7 @@ public final class Elements {
         while (values.size() < names.size()) {
             values.add(isStopped ? get(names.get(values.size())) : Optional.empty());
         }
-        return values;
+        return Collections.unmodifiableList(values);
     }
 
     /** Visits all rows in the order of their names. */

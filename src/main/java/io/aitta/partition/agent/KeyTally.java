@@ -103,7 +103,7 @@ public final class KeyTally {
             rowsRead += rows.rows();
             total.add(rows, leaf, leaves);
             for (String prefix : prefixesOf(rows.key())) {
-                prefixes.computeIfAbsent(new Name<>(table, prefix), unused -> new Sum())
+                prefixes.computeIfAbsent(new Name<>(table, prefix), _ -> new Sum())
                         .add(rows, leaf, leaves);
             }
             if (rows.areElements() || rows.elementRows() == 0) {

@@ -15,6 +15,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.storage.rocksdb.StoreException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -140,7 +141,7 @@ final class ColdWrites implements Deferral {
                 }
             }
         }
-        return positions;
+        return Collections.unmodifiableSet(positions);
     }
 
     private static Connection connectionOf(Replica.Write write, int position) {

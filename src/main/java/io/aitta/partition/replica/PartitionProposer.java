@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -165,7 +167,8 @@ class PartitionProposer implements Proposer {
         var proposal = context.proposalOf(batches, result);
         result.deliveries()
                 .forEach((lane, outcome) -> proposal.writes()
-                        .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
+                        .add(new Evaluated(
+                                requireNonNull(polls.remove(lane)).write(), local.nowNanos(), List.of(outcome))));
         polls.keySet().removeIf(lane -> !current.hasLane(lane));
         local.cost()
                 .evaluated(

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.partition.replica.flow.ReplicaCost;
@@ -71,42 +70,41 @@ final class RaftEffects {
 
     /** @param driver gets the results of the effects that complete later */
     void perform(Effect effect, RaftDriver driver) {
-        if (effect instanceof Effect.Apply apply) {
-            apply(apply);
-        } else if (effect instanceof Effect.Accepted accepted) {
-            int writes = inFlight.accepted(accepted.index(), accepted.term());
-            if (proposedBytes > 0) {
-                counters.writesOrdered().add(writes);
-                metrics.ordered(writes, proposedBytes);
-                proposedBytes = 0;
+        switch (effect) {
+            case Effect.Apply apply -> apply(apply);
+            case Effect.Accepted accepted -> {
+                int writes = inFlight.accepted(accepted.index(), accepted.term());
+                if (proposedBytes > 0) {
+                    counters.writesOrdered().add(writes);
+                    metrics.ordered(writes, proposedBytes);
+                    proposedBytes = 0;
+                }
             }
-        } else if (effect instanceof Effect.Declined declined) {
-            LOG.debug("Replica {} declined: {}", id, declined.message());
-        } else if (effect instanceof Effect.ReadLog read) {
-            logReader.read(read, driver::decide);
-        } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
-            local.progress().awaitSnapshot();
-            snapshot.fetch(fetchFrom.from(), driver::onFetched);
-        } else if (effect instanceof Effect.InstallSnapshot) {
-            local.changes().suspend();
-            var index = local.callStore(snapshot::install);
-            inFlight.skippedTo(index);
-            local.progress().advanced();
-            onSlotsChanged.run();
-            metrics.snapshotInstalled();
-            LOG.info("Replica {} installed a snapshot up to {}", id, index);
-        } else if (effect instanceof Effect.DiscardSnapshot) {
-            snapshot.discard();
-        } else if (effect instanceof Effect.VoteLost lost) {
-            onDiskRestored.run();
-            LOG.error(
-                    "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
-                            + " acknowledged entries up to {}. It does not vote until it has installed a snapshot.",
-                    id,
-                    lost.lastIndex(),
-                    lost.acknowledged());
-        } else {
-            throw Invariant.unknownKind(effect);
+            case Effect.Declined declined -> LOG.debug("Replica {} declined: {}", id, declined.message());
+            case Effect.ReadLog read -> logReader.read(read, driver::decide);
+            case Effect.FetchSnapshot fetchFrom -> {
+                local.progress().awaitSnapshot();
+                snapshot.fetch(fetchFrom.from(), driver::onFetched);
+            }
+            case Effect.InstallSnapshot _ -> {
+                local.changes().suspend();
+                var index = local.callStore(snapshot::install);
+                inFlight.skippedTo(index);
+                local.progress().advanced();
+                onSlotsChanged.run();
+                metrics.snapshotInstalled();
+                LOG.info("Replica {} installed a snapshot up to {}", id, index);
+            }
+            case Effect.DiscardSnapshot _ -> snapshot.discard();
+            case Effect.VoteLost lost -> {
+                onDiskRestored.run();
+                LOG.error(
+                        "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
+                                + " acknowledged entries up to {}. It does not vote until it has installed a snapshot.",
+                        id,
+                        lost.lastIndex(),
+                        lost.acknowledged());
+            }
         }
     }
 

@@ -259,7 +259,7 @@ public final class ReadGate {
     }
 
     private Optional<Result> readAll(List<GetOperation> gets, ReadLevel level, long nowMillis) {
-        return readChecked(level, permission -> readApplied(gets, level, permission, nowMillis), unused -> {});
+        return readChecked(level, permission -> readApplied(gets, level, permission, nowMillis), _ -> {});
     }
 
     /** Whether a read may run for long, so that its outcome reports its execution time. */
@@ -285,8 +285,7 @@ public final class ReadGate {
     Optional<Result> readFirst(List<GetOperation> gets, ReadLevel level, long nowMillis) {
         return Iterables.all(gets, Queries::needsOnlyValue)
                 ? readAll(gets, level, nowMillis)
-                : readChecked(
-                        level, permission -> readForOneTimeSlice(gets, level, permission, nowMillis), unused -> {});
+                : readChecked(level, permission -> readForOneTimeSlice(gets, level, permission, nowMillis), _ -> {});
     }
 
     private Result readForOneTimeSlice(

@@ -400,7 +400,7 @@ final class ReadQueue {
      */
     private boolean startBulk(Replica.Read read, ReadLevel level) {
         long freshIndex = local.reads()
-                .read(ReadLevel.STRONG, leased -> local.progress().newestIndex(), unused -> {})
+                .read(ReadLevel.STRONG, leased -> local.progress().newestIndex(), _ -> {})
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =
                 result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));

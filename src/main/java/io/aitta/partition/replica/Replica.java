@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ReplicaState.Forwarding;
 import io.aitta.partition.replica.ReplicaState.LogFailed;
@@ -337,20 +336,19 @@ public final class Replica {
     }
 
     public void handle(Command command) {
-        if (command instanceof ReplicaLog.Command forLog) {
-            if (state instanceof Running running) {
-                running.log().handle(forLog);
+        switch (command) {
+            case ReplicaLog.Command forLog -> {
+                if (state instanceof Running running) {
+                    running.log().handle(forLog);
+                }
             }
-        } else if (command instanceof Task task) {
-            task.action().run();
-        } else if (command instanceof Write write) {
-            requests.onWrite(write);
-        } else if (command instanceof Read read) {
-            requests.onRead(read);
-        } else {
-            Invariant.checkKind(command, command instanceof Signal);
-            if (command != Signal.WAKE) {
-                stop(command == Signal.RETIRE);
+            case Task task -> task.action().run();
+            case Write write -> requests.onWrite(write);
+            case Read read -> requests.onRead(read);
+            case Signal _ -> {
+                if (command != Signal.WAKE) {
+                    stop(command == Signal.RETIRE);
+                }
             }
         }
         proceed();

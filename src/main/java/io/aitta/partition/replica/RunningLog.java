@@ -123,31 +123,26 @@ final class RunningLog {
     }
 
     void run(Command command) {
-        if (command instanceof Decide decide) {
-            if (decide.input() instanceof Input.StoreFlushed flushed) {
-                proposer.evictIdleSessions();
-                checkpoint(flushed);
-            } else {
-                driver.decide(decide.input());
+        switch (command) {
+            case Decide decide -> {
+                if (decide.input() instanceof Input.StoreFlushed flushed) {
+                    proposer.evictIdleSessions();
+                    checkpoint(flushed);
+                } else {
+                    driver.decide(decide.input());
+                }
             }
-        } else if (command instanceof ConnectionLost lost) {
-            proposer.forgetWaitersOf(lost.node());
-        } else if (command instanceof SplitIfDue) {
-            driver.splitIfDue();
-        } else if (command instanceof Inspect inspect) {
-            inspect.response().complete(report());
-        } else if (command instanceof ReportEnd report) {
-            var ends = RunningReplicas.endsOf(
-                    id, local.store().applyState(), state.durable().log());
-            writer.afterWrites(() -> report.response().complete(ends));
-        } else if (command instanceof AwaitWrites await) {
-            writer.afterWrites(() -> await.response().complete(null));
-        } else if (command instanceof Perform perform) {
-            perform(perform);
-        } else if (command instanceof Reachability change) {
-            onReachability(change.node());
-        } else {
-            throw Invariant.unknownKind(command);
+            case ConnectionLost lost -> proposer.forgetWaitersOf(lost.node());
+            case SplitIfDue _ -> driver.splitIfDue();
+            case Inspect inspect -> inspect.response().complete(report());
+            case ReportEnd report -> {
+                var ends = RunningReplicas.endsOf(
+                        id, local.store().applyState(), state.durable().log());
+                writer.afterWrites(() -> report.response().complete(ends));
+            }
+            case AwaitWrites await -> writer.afterWrites(() -> await.response().complete(null));
+            case Perform perform -> perform(perform);
+            case Reachability change -> onReachability(change.node());
         }
     }
 

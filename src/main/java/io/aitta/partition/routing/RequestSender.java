@@ -185,26 +185,32 @@ final class RequestSender implements Requester {
     }
 
     private void onResponse(PendingRequest request, Replica.Response response) {
-        if (response instanceof Replica.Written written && request instanceof PendingRequest.Write write) {
-            if (write.isCommitted(written)) {
-                offerEvidence(write, written.index());
+        switch (response) {
+            case Replica.Written written
+            when request instanceof PendingRequest.Write write -> {
+                if (write.isCommitted(written)) {
+                    offerEvidence(write, written.index());
+                }
+                write.onWritten(written);
             }
-            write.onWritten(written);
-        } else if (response instanceof Replica.ReadValues values && request instanceof PendingRequest.KeyRead read) {
-            onValues(read, values);
-        } else if (response instanceof Replica.ReadResult result && request instanceof PendingRequest.BulkRead read) {
-            if (result.freshIndex() > 0) {
-                offerEvidence(read, result.freshIndex());
+            case Replica.ReadValues values
+            when request instanceof PendingRequest.KeyRead read -> onValues(read, values);
+            case Replica.ReadResult result
+            when request instanceof PendingRequest.BulkRead read -> {
+                if (result.freshIndex() > 0) {
+                    offerEvidence(read, result.freshIndex());
+                }
+                threads.executeBulk(() -> onBulkReply(read, result.reply(), requireNonNull(read.sentTo)));
             }
-            threads.executeBulk(() -> onBulkReply(read, result.reply(), requireNonNull(read.sentTo)));
-        } else if (response instanceof Replica.Settled settled) {
-            if (request instanceof PendingRequest.KeyRead read && settled.response() instanceof Rejection rejection) {
-                onRejection(read, rejection);
-            } else {
-                request.fail(settled.response());
+            case Replica.Settled settled -> {
+                if (request instanceof PendingRequest.KeyRead read
+                        && settled.response() instanceof Rejection rejection) {
+                    onRejection(read, rejection);
+                } else {
+                    request.fail(settled.response());
+                }
             }
-        } else {
-            throw Invariant.unknownKind(response);
+            default -> throw Invariant.unknownKind(response);
         }
     }
 

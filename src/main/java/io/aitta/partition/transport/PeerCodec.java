@@ -2,7 +2,6 @@ package io.aitta.partition.transport;
 
 import com.google.common.collect.Sets;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.health.Fault;
@@ -26,6 +25,7 @@ import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.JournalFormatException;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -165,7 +165,7 @@ public final class PeerCodec {
         if (reachable.size() > MAX_REACHABLE) {
             throw new IllegalArgumentException("heartbeats report more than " + MAX_REACHABLE + " reachable nodes");
         }
-        return reachable;
+        return Collections.unmodifiableSet(reachable);
     }
 
     private static List<Fault.StuckReplica> stuckOf(PeerHeartbeat record) {
@@ -186,49 +186,46 @@ public final class PeerCodec {
     private static io.aitta.proto.record.v1.PeerMessage encode(PeerMessage message) {
         var record = io.aitta.proto.record.v1.PeerMessage.newBuilder()
                 .setTerm(message.term().value());
-        if (message instanceof PeerMessage.Append append) {
-            record.setAppend(Append.newBuilder()
-                    .setSentNanos(append.sentNanos())
-                    .setLeaseNanos(append.leaseNanos())
-                    .setAcknowledged(append.acknowledged().value())
-                    .setPreviousIndex(append.previousIndex().value())
-                    .setPreviousTerm(append.previousTerm().value())
-                    .addAllEntries(BinlogCodec.encode(append.entries()))
-                    .setCommitIndex(append.commitIndex().value()));
-        } else if (message instanceof PeerMessage.AppendReply reply) {
-            record.setAppendReply(AppendReply.newBuilder()
-                    .setSentNanos(reply.sentNanos())
-                    .setAccepted(reply.accepted())
-                    .setIndex(reply.index().value())
-                    .setSnapshotRequest(reply.snapshotRequest()));
-        } else if (message instanceof PeerMessage.PreVote preVote) {
-            record.setPreVote(PreVote.newBuilder()
-                    .setLastIndex(preVote.lastIndex().value())
-                    .setLastTerm(preVote.lastTerm().value()));
-        } else if (message instanceof PeerMessage.PreVoteReply reply) {
-            record.setPreVoteReply(PreVoteReply.newBuilder()
-                    .setGranted(reply.granted())
-                    .setCommittedTerm(reply.committedTerm().value())
-                    .setCommitted(reply.committed().value()));
-        } else if (message instanceof PeerMessage.RequestVote request) {
-            record.setRequestVote(RequestVote.newBuilder()
-                    .setLastIndex(request.lastIndex().value())
-                    .setLastTerm(request.lastTerm().value())
-                    .setTransfer(request.transfer()));
-        } else if (message instanceof PeerMessage.VoteReply reply) {
-            record.setVoteReply(VoteReply.newBuilder().setGranted(reply.granted()));
-        } else if (message instanceof PeerMessage.SnapshotOffer offer) {
-            record.setSnapshotOffer(SnapshotOffer.newBuilder()
-                    .setSentNanos(offer.sentNanos())
-                    .setLeaseNanos(offer.leaseNanos())
-                    .setIndex(offer.index().value())
-                    .setSnapshotRequest(offer.snapshotRequest()));
-        } else if (message instanceof PeerMessage.TransferNow) {
-            record.setTransferNow(TransferNow.getDefaultInstance());
-        } else if (message instanceof PeerMessage.Resigned) {
-            record.setResigned(Resigned.getDefaultInstance());
-        } else {
-            throw Invariant.unknownKind(message);
+        switch (message) {
+            case PeerMessage.Append append ->
+                record.setAppend(Append.newBuilder()
+                        .setSentNanos(append.sentNanos())
+                        .setLeaseNanos(append.leaseNanos())
+                        .setAcknowledged(append.acknowledged().value())
+                        .setPreviousIndex(append.previousIndex().value())
+                        .setPreviousTerm(append.previousTerm().value())
+                        .addAllEntries(BinlogCodec.encode(append.entries()))
+                        .setCommitIndex(append.commitIndex().value()));
+            case PeerMessage.AppendReply reply ->
+                record.setAppendReply(AppendReply.newBuilder()
+                        .setSentNanos(reply.sentNanos())
+                        .setAccepted(reply.accepted())
+                        .setIndex(reply.index().value())
+                        .setSnapshotRequest(reply.snapshotRequest()));
+            case PeerMessage.PreVote preVote ->
+                record.setPreVote(PreVote.newBuilder()
+                        .setLastIndex(preVote.lastIndex().value())
+                        .setLastTerm(preVote.lastTerm().value()));
+            case PeerMessage.PreVoteReply reply ->
+                record.setPreVoteReply(PreVoteReply.newBuilder()
+                        .setGranted(reply.granted())
+                        .setCommittedTerm(reply.committedTerm().value())
+                        .setCommitted(reply.committed().value()));
+            case PeerMessage.RequestVote request ->
+                record.setRequestVote(RequestVote.newBuilder()
+                        .setLastIndex(request.lastIndex().value())
+                        .setLastTerm(request.lastTerm().value())
+                        .setTransfer(request.transfer()));
+            case PeerMessage.VoteReply reply ->
+                record.setVoteReply(VoteReply.newBuilder().setGranted(reply.granted()));
+            case PeerMessage.SnapshotOffer offer ->
+                record.setSnapshotOffer(SnapshotOffer.newBuilder()
+                        .setSentNanos(offer.sentNanos())
+                        .setLeaseNanos(offer.leaseNanos())
+                        .setIndex(offer.index().value())
+                        .setSnapshotRequest(offer.snapshotRequest()));
+            case PeerMessage.TransferNow _ -> record.setTransferNow(TransferNow.getDefaultInstance());
+            case PeerMessage.Resigned _ -> record.setResigned(Resigned.getDefaultInstance());
         }
         return record.build();
     }

@@ -38,7 +38,7 @@ final class Evidence {
         var preference = Comparator.comparing(
                         (Member member) -> member.node().equals(self) ? member.process() != process : !isSender(member))
                 .thenComparing(Member::state)
-                .thenComparing(Member::rank);
+                .thenComparingInt(Member::rank);
         all.stream().sorted(preference).forEach(member -> members.putIfAbsent(member.node(), member));
         members.computeIfPresent(self, (id, member) -> member.process() == process ? member : null);
         reachable = members.keySet().stream()

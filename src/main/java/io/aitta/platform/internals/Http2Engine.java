@@ -59,7 +59,7 @@ public final class Http2Engine {
                         settings.getHttp2Settings().getMaxConcurrentStreams(),
                         request -> call(request, handler),
                         system.dispatcher())
-                .joinMat(protocol, (NotUsed unused, ServerTerminator terminator) -> terminator)
+                .joinMat(protocol, (NotUsed _, ServerTerminator terminator) -> terminator)
                 .asJava();
         return engine.mapMaterializedValue(HttpConnections.Handle::new);
     }

@@ -44,16 +44,16 @@ public final class Glob {
         var set = new BitSet();
         for (int p = 0; p < pattern.length; ) {
             byte first = pattern[p++];
-            if (first == '*') {
-                compiled.append(STAR);
-            } else if (first == '?') {
-                compiled.append((char) (SET + 1)).append('\0');
-            } else if (first == '[') {
-                set.clear();
-                p = readSet(pattern, p, set);
-                appendSet(set, compiled);
-            } else {
-                compiled.append((char) ((first == '\\' && p < pattern.length ? pattern[p++] : first) & 0xff));
+            switch (first) {
+                case '*' -> compiled.append(STAR);
+                case '?' -> compiled.append((char) (SET + 1)).append('\0');
+                case '[' -> {
+                    set.clear();
+                    p = readSet(pattern, p, set);
+                    appendSet(set, compiled);
+                }
+                default ->
+                    compiled.append((char) ((first == '\\' && p < pattern.length ? pattern[p++] : first) & 0xff));
             }
         }
         program = compiled.toString().toCharArray();

@@ -1,6 +1,7 @@
 package io.aitta.redis.commands;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -75,6 +76,6 @@ public record Keys(int first, int last, int step, @Nullable Function<Arguments, 
         if (finder != null) {
             positions.addAll(finder.apply(call));
         }
-        return positions;
+        return Collections.unmodifiableList(positions);
     }
 }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.BigEndian;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,7 +54,7 @@ public final class Pieces {
             pieces.add(text.substring(from, end));
             from = end;
         }
-        return pieces;
+        return Collections.unmodifiableList(pieces);
     }
 
     static ByteString name(int number) {

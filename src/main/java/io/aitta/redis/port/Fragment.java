@@ -7,7 +7,6 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
 import io.aitta.api.Routing;
 import io.aitta.api.TableRoutes;
-import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DividedRead;
@@ -271,15 +270,11 @@ public final class Fragment {
         if (!isRepeatable()) {
             run.context().countAsWrite();
         }
-        if (reply instanceof WriteReply.Done done) {
-            outcome = done.decode();
-
-        } else if (reply instanceof Rejection rejection) {
-            error = ApiException.of(rejection);
-        } else if (reply instanceof WriteReply.Unknown unknown) {
-            error = ApiException.outcomeUnknown(unknown.message(), false);
-        } else {
-            Invariant.checkKind(reply, reply instanceof WriteReply.Ordered);
+        switch (reply) {
+            case WriteReply.Done done -> outcome = done.decode();
+            case Rejection rejection -> error = ApiException.of(rejection);
+            case WriteReply.Unknown unknown -> error = ApiException.outcomeUnknown(unknown.message(), false);
+            case WriteReply.Ordered _ -> {}
         }
     }
 

@@ -8,6 +8,7 @@ import io.aitta.common.WriteRun;
 import io.aitta.redis.port.Fragment.Kind;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Stream;
@@ -106,7 +107,7 @@ final class PartitionQueue {
             isAttempting = group.get(0).isAttempt();
             describeRun(group);
         }
-        return group;
+        return Collections.unmodifiableList(group);
     }
 
     private void extendRunOfReads(List<Fragment> group) {

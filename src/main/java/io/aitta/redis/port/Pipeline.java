@@ -8,7 +8,6 @@ import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PipelineWindow;
 import io.aitta.api.RequestContext;
-import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.v1.ErrorReason;
@@ -202,22 +201,18 @@ final class Pipeline {
     }
 
     private void begin(PendingCommand run, Plan plan) {
-        if (plan instanceof Reply reply) {
-            respond(run, reply);
-        } else if (plan instanceof Plan.Keyed keyed) {
-            begin(run, keyed);
-        } else if (plan instanceof Plan.Async async) {
-            await(run, async.work());
-        } else if (plan instanceof Plan.Later undecided) {
-            await(run, undecided.work());
-        } else if (plan instanceof Waiter waiter) {
-            releasePermit(run);
-            if (waiter.request.command.right() == Command.Permission.WRITE) {
-                client.beginWrite();
+        switch (plan) {
+            case Reply reply -> respond(run, reply);
+            case Plan.Keyed keyed -> begin(run, keyed);
+            case Plan.Async async -> await(run, async.work());
+            case Plan.Later undecided -> await(run, undecided.work());
+            case Waiter waiter -> {
+                releasePermit(run);
+                if (waiter.request.command.right() == Command.Permission.WRITE) {
+                    client.beginWrite();
+                }
+                await(run, () -> waiter.block(run));
             }
-            await(run, () -> waiter.block(run));
-        } else {
-            throw Invariant.unknownKind(plan);
         }
     }
 

@@ -76,22 +76,20 @@ public non-sealed interface Reply extends Plan, Output {
 
     /** Converts numbers, lists and maps recursively, preserving map order. Other objects become strings. */
     static Reply of(Object value) {
-        if (value instanceof Reply reply) {
-            return reply;
-        } else if (value instanceof Number number) {
-            return integer(number.longValue());
-        } else if (value instanceof List<?> elements) {
-            return array(elements.stream().map(Reply::of).toList());
-        } else if (value instanceof Map<?, ?> map) {
-            return to -> {
-                to.map(map.size());
-                map.forEach((name, of) -> {
-                    of(name).write(to);
-                    of(of).write(to);
-                });
-            };
-        }
-        return bulk(value.toString());
+        return switch (value) {
+            case Reply reply -> reply;
+            case Number number -> integer(number.longValue());
+            case List<?> elements -> array(elements.stream().map(Reply::of).toList());
+            case Map<?, ?> map ->
+                to -> {
+                    to.map(map.size());
+                    map.forEach((name, of) -> {
+                        of(name).write(to);
+                        of(of).write(to);
+                    });
+                };
+            default -> bulk(value.toString());
+        };
     }
 
     static Reply array(List<Reply> elements) {

@@ -2,7 +2,6 @@ package io.aitta.redis.pubsub;
 
 import io.aitta.api.ApiException;
 import io.aitta.common.HeapShare;
-import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.transport.DataTransport;
@@ -319,23 +318,21 @@ public final class Broadcaster {
         }
 
         Behavior<Command> handle(Command command) {
-            if (command instanceof Send send) {
-                queue.add(send);
-            } else if (command instanceof Ack ack) {
-                onAck(ack);
-            } else if (command instanceof ConnectionLost lost) {
-                owesBatch |=
-                        awaited.remove(lost.node()) && inFlight.stream().anyMatch(send -> publishes(send.message()));
-            } else if (command == Signal.HEALTH_CHANGED) {
-                awaited.removeIf(node -> !isAwaited(node));
-                checkState();
-            } else if (command instanceof CheckState) {
-                checkState();
-                timers.startSingleTimer(command, STATE_INTERVAL);
-            } else if (command == Signal.TIMEOUT) {
-                awaited.clear();
-            } else {
-                throw Invariant.unknownKind(command);
+            switch (command) {
+                case Send send -> queue.add(send);
+                case Ack ack -> onAck(ack);
+                case ConnectionLost lost ->
+                    owesBatch |= awaited.remove(lost.node())
+                            && inFlight.stream().anyMatch(send -> publishes(send.message()));
+                case Signal.HEALTH_CHANGED -> {
+                    awaited.removeIf(node -> !isAwaited(node));
+                    checkState();
+                }
+                case CheckState _ -> {
+                    checkState();
+                    timers.startSingleTimer(command, STATE_INTERVAL);
+                }
+                case Signal.TIMEOUT -> awaited.clear();
             }
             if (command instanceof Signal) {
                 owesBatch |= behind.stream().anyMatch(node -> isAwaited(node) && !awaited.contains(node));

@@ -53,34 +53,33 @@ public final class BinlogCodec {
 
     public static byte[] encode(BinlogEvent event) {
         var record = BinlogRecord.newBuilder().setRecordVersion(RECORD_VERSION);
-        if (event instanceof BinlogEvent.Bootstrapped bootstrapped) {
-            record.setBootstrapped(GroupBootstrapped.newBuilder().setMembership(encode(bootstrapped.membership())));
-        } else if (event instanceof BinlogEvent.BallotCast ballot) {
-            record.setBallotCast(BallotCast.newBuilder()
-                    .setTerm(ballot.term().value())
-                    .setVotedFor(ballot.votedFor().map(NodeId::value).orElse(""))
-                    .setLeaseNanos(ballot.leaseNanos()));
-        } else if (event instanceof BinlogEvent.VoteLost lost) {
-            record.setVoteLost(encode(lost));
-        } else if (event instanceof BinlogEvent.Appended appended) {
-            record.setAppended(Appended.newBuilder().addAllEntries(encode(appended.entries())));
-        } else if (event instanceof BinlogEvent.CheckpointTaken taken) {
-            record.setCheckpointTaken(CheckpointTaken.newBuilder()
-                    .setIndex(taken.index().value())
-                    .setTerm(taken.term().value())
-                    .setKeepFrom(taken.keepFrom().value()));
-        } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
-            record.setSnapshotInstalled(SnapshotInstalled.newBuilder()
-                    .setIndex(installed.index().value())
-                    .setTerm(installed.term().value())
-                    .setMembership(encode(installed.membership())));
-        } else if (event instanceof BinlogEvent.HistoryFetched fetched) {
-            record.setHistoryFetched(Appended.newBuilder().addAllEntries(encode(fetched.entries())));
-        } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
-            record.setHistoryTrimmed(
-                    HistoryTrimmed.newBuilder().setToIndex(trimmed.to().value()).setNowMillis(trimmed.nowMillis()));
-        } else {
-            throw Invariant.unknownKind(event);
+        switch (event) {
+            case BinlogEvent.Bootstrapped bootstrapped ->
+                record.setBootstrapped(GroupBootstrapped.newBuilder().setMembership(encode(bootstrapped.membership())));
+            case BinlogEvent.BallotCast ballot ->
+                record.setBallotCast(BallotCast.newBuilder()
+                        .setTerm(ballot.term().value())
+                        .setVotedFor(ballot.votedFor().map(NodeId::value).orElse(""))
+                        .setLeaseNanos(ballot.leaseNanos()));
+            case BinlogEvent.VoteLost lost -> record.setVoteLost(encode(lost));
+            case BinlogEvent.Appended appended ->
+                record.setAppended(Appended.newBuilder().addAllEntries(encode(appended.entries())));
+            case BinlogEvent.CheckpointTaken taken ->
+                record.setCheckpointTaken(CheckpointTaken.newBuilder()
+                        .setIndex(taken.index().value())
+                        .setTerm(taken.term().value())
+                        .setKeepFrom(taken.keepFrom().value()));
+            case BinlogEvent.SnapshotInstalled installed ->
+                record.setSnapshotInstalled(SnapshotInstalled.newBuilder()
+                        .setIndex(installed.index().value())
+                        .setTerm(installed.term().value())
+                        .setMembership(encode(installed.membership())));
+            case BinlogEvent.HistoryFetched fetched ->
+                record.setHistoryFetched(Appended.newBuilder().addAllEntries(encode(fetched.entries())));
+            case BinlogEvent.HistoryTrimmed trimmed ->
+                record.setHistoryTrimmed(HistoryTrimmed.newBuilder()
+                        .setToIndex(trimmed.to().value())
+                        .setNowMillis(trimmed.nowMillis()));
         }
         return withChecksum(record.build());
     }

@@ -50,25 +50,28 @@ public final class BinlogState {
      * @throws Invariant.Broken if the event would let go of entries that are still needed
      */
     public void checkNext(BinlogEvent event, long applied) {
-        if (event instanceof BinlogEvent.CheckpointTaken taken) {
-            long index = taken.index().value();
-            long keepFrom = taken.keepFrom().value();
-            Invariant.check(index <= applied, "a checkpoint at entry %d, but the store is at %d", index, applied);
-            Invariant.check(keepFrom <= index + 1, "a checkpoint at entry %d keeps the log from %d", index, keepFrom);
-        } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
-            long index = installed.index().value();
-            Invariant.check(index == applied, "a snapshot of entry %d, but the store is at %d", index, applied);
-        } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
-            long to = trimmed.to().value();
-            long base = durable.log().base().value();
-            Invariant.check(to <= base, "the history is trimmed to entry %d, but the log begins after %d", to, base);
-        } else {
-            Invariant.checkKind(
-                    event,
-                    event instanceof BinlogEvent.WithEntries
-                            || event instanceof BinlogEvent.BallotCast
-                            || event instanceof BinlogEvent.VoteLost
-                            || event instanceof BinlogEvent.Bootstrapped);
+        switch (event) {
+            case BinlogEvent.CheckpointTaken taken -> {
+                long index = taken.index().value();
+                long keepFrom = taken.keepFrom().value();
+                Invariant.check(index <= applied, "a checkpoint at entry %d, but the store is at %d", index, applied);
+                Invariant.check(
+                        keepFrom <= index + 1, "a checkpoint at entry %d keeps the log from %d", index, keepFrom);
+            }
+            case BinlogEvent.SnapshotInstalled installed -> {
+                long index = installed.index().value();
+                Invariant.check(index == applied, "a snapshot of entry %d, but the store is at %d", index, applied);
+            }
+            case BinlogEvent.HistoryTrimmed trimmed -> {
+                long to = trimmed.to().value();
+                long base = durable.log().base().value();
+                Invariant.check(
+                        to <= base, "the history is trimmed to entry %d, but the log begins after %d", to, base);
+            }
+            case BinlogEvent.WithEntries _,
+                    BinlogEvent.BallotCast _,
+                    BinlogEvent.VoteLost _,
+                    BinlogEvent.Bootstrapped _ -> {}
         }
     }
 

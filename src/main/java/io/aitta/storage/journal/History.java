@@ -1,7 +1,6 @@
 package io.aitta.storage.journal;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.common.Invariant;
 import io.aitta.proto.record.v1.DurableState;
 import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.raft.BinlogEvent;
@@ -198,34 +197,36 @@ public final class History {
 
     /** Applies any event but {@link BinlogEvent.SnapshotInstalled}. */
     synchronized void evolve(BinlogEvent event, long row) {
-        if (event instanceof BinlogEvent.Appended appended) {
-            add(chunks, appended.entries(), row);
-            // A replica that appends entries needs no snapshot, so any transfer was aborted. Its fetched chunks must
-            // not keep their rows from being purged forever.
-            fetched.clear();
-        } else if (event instanceof BinlogEvent.HistoryFetched part) {
-            if (!endsAt(fetched, part.entries().get(0).index().value() - 1)) {
+        switch (event) {
+            case BinlogEvent.Appended appended -> {
+                add(chunks, appended.entries(), row);
+                // A replica that appends entries needs no snapshot, so any transfer was aborted. Its fetched chunks
+                // must
+                // not keep their rows from being purged forever.
                 fetched.clear();
             }
-            add(fetched, part.entries(), row);
-        } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
-            chunks.replaceAll((first, chunk) -> chunk.hasSeenMillis()
-                    ? chunk
-                    : chunk.toBuilder().setSeenMillis(trimmed.nowMillis()).build());
-            while (!chunks.isEmpty()
-                    && chunks.firstEntry().getValue().getLastIndex()
-                            <= trimmed.to().value()) {
-                removedMillis = chunks.pollFirstEntry().getValue().getSeenMillis();
+            case BinlogEvent.HistoryFetched part -> {
+                if (!endsAt(fetched, part.entries().get(0).index().value() - 1)) {
+                    fetched.clear();
+                }
+                add(fetched, part.entries(), row);
             }
-            sizeNextChunk();
-        } else {
-            Invariant.checkKind(
-                    event,
-                    event instanceof BinlogEvent.SnapshotInstalled
-                            || event instanceof BinlogEvent.BallotCast
-                            || event instanceof BinlogEvent.VoteLost
-                            || event instanceof BinlogEvent.Bootstrapped
-                            || event instanceof BinlogEvent.CheckpointTaken);
+            case BinlogEvent.HistoryTrimmed trimmed -> {
+                chunks.replaceAll((first, chunk) -> chunk.hasSeenMillis()
+                        ? chunk
+                        : chunk.toBuilder().setSeenMillis(trimmed.nowMillis()).build());
+                while (!chunks.isEmpty()
+                        && chunks.firstEntry().getValue().getLastIndex()
+                                <= trimmed.to().value()) {
+                    removedMillis = chunks.pollFirstEntry().getValue().getSeenMillis();
+                }
+                sizeNextChunk();
+            }
+            case BinlogEvent.SnapshotInstalled _,
+                    BinlogEvent.BallotCast _,
+                    BinlogEvent.VoteLost _,
+                    BinlogEvent.Bootstrapped _,
+                    BinlogEvent.CheckpointTaken _ -> {}
         }
     }
 

@@ -193,7 +193,7 @@ final class SegmentIndex {
         int position = 0;
         for (var events : contents.runs()) {
             String id = events.persistenceId();
-            var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
+            var binlog = binlogs.computeIfAbsent(id, _ -> new Binlog());
             var run = new Run(slot, events.first(), events.count(), position, null);
             run.bytes = events.bytes();
             insert(id, binlog, removeEvents(id, binlog, run.first, run.end()), run);
@@ -204,7 +204,7 @@ final class SegmentIndex {
     }
 
     private void addEvent(String id, long number, long location) {
-        var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
+        var binlog = binlogs.computeIfAbsent(id, _ -> new Binlog());
         int slot = Location.slot(location);
         int at = removeEvents(id, binlog, number, number + 1);
         var run = at == 0 ? null : binlog.runs.get(at - 1);
@@ -220,7 +220,7 @@ final class SegmentIndex {
     private void applyOther(SegmentRecord.Key record, long location) {
         String id = record.persistenceId();
         long number = record.sequenceNumber();
-        var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
+        var binlog = binlogs.computeIfAbsent(id, _ -> new Binlog());
         switch (record.kind()) {
             case EVENT -> throw Invariant.broken("event %d of %s is indexed outside a run", number, id);
             case SNAPSHOT -> {
@@ -301,7 +301,7 @@ final class SegmentIndex {
     // ---- index files; only for the thread that changes the index ------------------------------------------------
 
     private PendingIndex unfiled(int slot) {
-        return unfiled.computeIfAbsent(slot, unused -> new PendingIndex(new ArrayList<>(), new ArrayList<>()));
+        return unfiled.computeIfAbsent(slot, _ -> new PendingIndex(new ArrayList<>(), new ArrayList<>()));
     }
 
     /** The contents for the index file of a segment that does not have one yet. */

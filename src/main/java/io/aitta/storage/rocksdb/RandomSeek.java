@@ -5,6 +5,7 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.rocksdb.RocksDBException;
@@ -76,7 +77,7 @@ final class RandomSeek {
         for (rows.seek(first); rows.isAtRow() && keys.size() < MAX_LISTED_KEYS; rows.next()) {
             keys.add(rows.rowKey());
             if (Arrays.equals(rows.rowKey(), last)) {
-                return keys;
+                return Collections.unmodifiableList(keys);
             }
         }
         return List.of();

@@ -194,7 +194,7 @@ public final class SizeSampler {
                 if (RowLayout.typeOf(snapshot.rowKey()) == RowLayout.VALUE) {
                     keys.add(KeyRows.of(key, header(), false, 1, size));
                 } else {
-                    elements.computeIfAbsent(FieldKey.of(key).key(), unused -> new LongSummaryStatistics())
+                    elements.computeIfAbsent(FieldKey.of(key).key(), _ -> new LongSummaryStatistics())
                             .accept(size);
                 }
             }

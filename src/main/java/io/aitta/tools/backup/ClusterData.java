@@ -48,7 +48,7 @@ public record ClusterData(
         for (var setting : listed.getSettingsList()) {
             setting.getValuesList().stream()
                     .filter(value -> value.getOrigin().equals(OF_CLUSTER))
-                    .max(Comparator.comparing(SettingValue::getNodesCount))
+                    .max(Comparator.comparingInt(SettingValue::getNodesCount))
                     .ifPresent(value -> settings.put(setting.getKey(), value.getValue()));
         }
         return settings;

@@ -252,29 +252,30 @@ final class ShippingPass {
                 && requireNonNull(followed.get(id.table())).attachedIn() != nextSequence) {
             nextHeads.put(id, backlog.firstHeads().get(id));
         }
-        if (outcome instanceof Changes read) {
-            nextHeads.putIfAbsent(id, read.headIndex());
-            until = read.cutOffAtMillis().isEmpty()
-                    ? now
-                    : reached(before, read.cutOffAtMillis().getAsLong());
-            hasMore |= read.cutOffAtMillis().isPresent();
-            if (read.stream().end().index() != request.after().index()) {
-                changes.add(read);
+        switch (outcome) {
+            case Changes read -> {
+                nextHeads.putIfAbsent(id, read.headIndex());
+                until = read.cutOffAtMillis().isEmpty()
+                        ? now
+                        : reached(before, read.cutOffAtMillis().getAsLong());
+                hasMore |= read.cutOffAtMillis().isPresent();
+                if (read.stream().end().index() != request.after().index()) {
+                    changes.add(read);
+                }
+                for (int child : read.stream().splits().keySet()) {
+                    setCompleteUntil(new Id(id.table(), id.epoch(), child), before);
+                    hasMore = true;
+                }
             }
-            for (int child : read.stream().splits().keySet()) {
-                setCompleteUntil(new Id(id.table(), id.epoch(), child), before);
+            case PartitionPoller.Lost _
+            when stillLost.add(id.table()) -> {
+                sources.warnings()
+                        .accept("the binlog of table '" + id.table() + "' has lost changes that were not shipped, or no"
+                                + " longer continues the log. The log continues after a gap, with a new full backup");
                 hasMore = true;
             }
-        } else if (outcome instanceof PartitionPoller.Lost && stillLost.add(id.table())) {
-            sources.warnings()
-                    .accept("the binlog of table '" + id.table() + "' has lost changes that were not shipped, or no"
-                            + " longer continues the log. The log continues after a gap, with a new full backup");
-            hasMore = true;
-        } else if (outcome == null) {
-            hasMore = true;
-        } else {
-            Invariant.checkKind(
-                    outcome, outcome instanceof PartitionPoller.Lost || outcome instanceof PartitionPoller.Failed);
+            case null -> hasMore = true;
+            case PartitionPoller.Lost _, PartitionPoller.Failed _ -> {}
         }
         setCompleteUntil(id, until);
     }

@@ -94,7 +94,7 @@ public interface BenchStore {
                 return scan(KeyRange.between(from, ByteString.EMPTY), limit, ByteString.EMPTY, 0);
             }
 
-            /**
+            /*
              * Reads further pages until the limit is reached. A page may have fewer entries than requested, or none.
              */
             private CompletionStage<Integer> scan(KeyRange range, int limit, ByteString cursor, int before) {

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.Reader;
 import java.io.StringReader;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -95,7 +96,7 @@ record CsvHeader(int line, int offset, char separator, boolean isSpaced, boolean
             while (csv.nextToken() == JsonToken.VALUE_STRING) {
                 cells.add(csv.getText());
             }
-            return cells;
+            return Collections.unmodifiableList(cells);
         } catch (JsonProcessingException titleOrOtherSeparator) {
             return rest.lines().limit(1).toList();
         }

@@ -214,7 +214,7 @@ public record Row(
     /** @throws InvalidRowException if the text has half of a surrogate pair, which Java would encode as '?' */
     static ByteString utf8(String name, String text) {
         try {
-            int unused = Utf8.encodedLength(text);
+            var _ = Utf8.encodedLength(text);
         } catch (IllegalArgumentException unpaired) {
             throw new InvalidRowException("the " + name + " has a lone surrogate, which is no character: "
                     + quoted(text) + ". Correct the text, or write its bytes in base64");

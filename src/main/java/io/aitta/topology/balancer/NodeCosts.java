@@ -155,7 +155,7 @@ final class NodeCosts {
         double cores = coresOfRole(projected);
         cpu.add(projected.voters().get(0), -cores);
         cpu.add(node, cores);
-        projected.voters().remove((Integer) node);
+        projected.voters().remove(/* element */ (Integer) node);
         projected.voters().add(0, node);
     }
 }

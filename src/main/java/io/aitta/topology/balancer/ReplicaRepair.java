@@ -242,9 +242,9 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, ReplicaCounts replicaCoun
                 .thenComparing(projected::isInVoterZones)
                 .thenComparing(node -> nodes.weight(node) > 0)
                 .thenComparing(node -> target.isEmpty() || target.contains(node))
-                .thenComparing(node -> -projected.votersIn(nodes.zoneOf(node), -1))
+                .thenComparingInt(node -> -projected.votersIn(nodes.zoneOf(node), -1))
                 .thenComparing(replicaCounts::fullestFirst)
-                .thenComparing(node -> -projected.voters().indexOf(node));
+                .thenComparingInt(node -> -projected.voters().indexOf(node));
         return projected.voters().stream()
                 .filter(projected::canSpare)
                 .min(byUse)

@@ -317,18 +317,15 @@ public final class Joiner {
     }
 
     private void carryOut(Step step, JoinerView view) {
-        if (step instanceof Step.Wait wait) {
-            actions.add(new JoinerAction.ReportWait(wait.why()));
-        } else if (step instanceof Step.Begin) {
-            begin(view);
-        } else if (step instanceof Step.Join running) {
-            String why = "it is joining through " + running.address() + ". The members must be able to reach it at "
-                    + settings.address() + ", and a majority of them must be running to remove unreachable ones";
-            attempt(new JoinerAction.Join(running.address()), why, view.now());
-        } else if (step instanceof Step.Reject reject) {
-            exit(new JoinerAction.Stop(reject.message()));
-        } else {
-            throw Invariant.unknownKind(step);
+        switch (step) {
+            case Step.Wait wait -> actions.add(new JoinerAction.ReportWait(wait.why()));
+            case Step.Begin _ -> begin(view);
+            case Step.Join running -> {
+                String why = "it is joining through " + running.address() + ". The members must be able to reach it at "
+                        + settings.address() + ", and a majority of them must be running to remove unreachable ones";
+                attempt(new JoinerAction.Join(running.address()), why, view.now());
+            }
+            case Step.Reject reject -> exit(new JoinerAction.Stop(reject.message()));
         }
     }
 

@@ -275,7 +275,7 @@ public final class SeedElection {
                 .filter(other -> cluster.isEmpty() || cluster.equals(other.cluster()))
                 .min(Comparator.comparing(
                                 (Announcement other) -> other.cluster().isEmpty())
-                        .thenComparing(other -> -other.members())
+                        .thenComparingInt(other -> -other.members())
                         .thenComparing(Announcement::address));
         if (running.isPresent()) {
             restartWait();

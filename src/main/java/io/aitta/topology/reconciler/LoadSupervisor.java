@@ -9,6 +9,7 @@ import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.AbortSwitch;
 import io.aitta.topology.TopologyCommand.CancelLoad;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -121,7 +122,7 @@ public final class LoadSupervisor {
             advance(ofLoad, load, known == null ? 0 : elapsedNanos);
             commandFor(load, ofLoad).ifPresent(due::add);
         }
-        return due;
+        return Collections.unmodifiableList(due);
     }
 
     private static boolean hasMajority(Topology topology, Set<NodeId> up) {

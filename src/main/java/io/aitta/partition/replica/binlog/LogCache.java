@@ -6,6 +6,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.raft.Entry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.TreeMap;
@@ -110,7 +111,7 @@ public final class LogCache {
                     }
                     found.add(entry);
                 }
-                return found;
+                return Collections.unmodifiableList(found);
             }
         }
 

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.host;
 
-import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ActorTasks;
@@ -55,14 +54,11 @@ final class AbsentReplica {
 
     /** Ignores the messages for a log, because the replica was removed. */
     void handle(Replica.Command command) {
-        if (command instanceof Replica.Request request) {
-            onRequest(request);
-        } else if (command instanceof Replica.Task task) {
-            task.action().run();
-        } else if (command == Replica.Signal.STOP) {
-            actor.context().stop(actor.context().self());
-        } else {
-            Invariant.checkKind(command, command instanceof Replica.Signal || command instanceof ReplicaLog.Command);
+        switch (command) {
+            case Replica.Request request -> onRequest(request);
+            case Replica.Task task -> task.action().run();
+            case Replica.Signal.STOP -> actor.context().stop(actor.context().self());
+            case Replica.Signal _, ReplicaLog.Command _ -> {}
         }
         timers.schedule(Timer.PASSIVATE, IDLE, actor::passivate);
     }

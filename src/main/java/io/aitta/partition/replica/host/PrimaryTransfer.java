@@ -77,7 +77,8 @@ public final class PrimaryTransfer {
                         .thenComparing(node -> topology.node(node)
                                 .filter(known -> known.shedsPrimaries())
                                 .isPresent())
-                        .thenComparing(node -> preferred.contains(node) ? preferred.indexOf(node) : preferred.size()))
+                        .thenComparingInt(
+                                node -> preferred.contains(node) ? preferred.indexOf(node) : preferred.size()))
                 .toList();
     }
 

@@ -112,7 +112,7 @@ public final class BulkReads implements BulkReader {
             withSnapshot(replica, query, level, reopen(replica, query), then);
             return true;
         }
-        var applied = replica.reads().read(level, leased -> replica.store().applyState(), unused -> {});
+        var applied = replica.reads().read(level, leased -> replica.store().applyState(), _ -> {});
         if (applied.isEmpty() || !isRunning(replica) || replica.reads().waitsForLock(query, level)) {
             return false;
         }

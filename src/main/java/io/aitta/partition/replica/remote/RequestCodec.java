@@ -2,7 +2,6 @@ package io.aitta.partition.replica.remote;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.common.Invariant;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
@@ -70,14 +69,11 @@ public final class RequestCodec {
 
     private static Read.Builder encode(ReadLevel level) {
         var read = Read.newBuilder();
-        if (level instanceof ReadLevel.Session session) {
-            read.setSessionIndex(session.index());
-        } else if (level instanceof ReadLevel.Eventual eventual) {
-            read.setMaxStalenessMillis(eventual.maxStalenessMillis());
-        } else if (level instanceof ReadLevel.Live live) {
-            read.setLiveIndex(live.index());
-        } else {
-            Invariant.checkKind(level, level instanceof ReadLevel.Strong);
+        switch (level) {
+            case ReadLevel.Session session -> read.setSessionIndex(session.index());
+            case ReadLevel.Eventual eventual -> read.setMaxStalenessMillis(eventual.maxStalenessMillis());
+            case ReadLevel.Live live -> read.setLiveIndex(live.index());
+            case ReadLevel.Strong _ -> {}
         }
         return read;
     }
@@ -92,31 +88,28 @@ public final class RequestCodec {
     }
 
     private static Read.Builder encode(Query query, Read.Builder read) {
-        if (query instanceof Query.Keys keys) {
-            return read.setKeys(Read.Keys.newBuilder().addAllGets(keys.gets()));
-        } else if (query instanceof ScanQuery scan) {
-            return read.setScan(encode(scan));
-        } else if (query instanceof Query.Search search) {
-            return read.setSearch(Read.Search.newBuilder()
-                    .addAllArguments(search.arguments())
-                    .setResp3(search.isResp3())
-                    .setMaxReplyBytes(search.maxReplyBytes())
-                    .addAllReadable(
-                            search.readable().isAll()
-                                    ? List.of()
-                                    : search.readable().list()));
-        } else if (query instanceof Query.Run run) {
-            return read.setRun(run.request());
-        } else if (query instanceof Query.Count count) {
-            return read.setCount(encode(count.selection()));
-        } else if (query instanceof Query.Changes changes) {
-            return read.setChanges(Read.Changes.newBuilder()
-                    .setAfter(changes.after())
-                    .setSpan(encode(changes.span()))
-                    .setMaxBytes(changes.maxBytes())
-                    .setLongPoll(changes.longPoll()));
-        }
-        return read.setRelease(((Query.Release) query).snapshot());
+        return switch (query) {
+            case Query.Keys keys -> read.setKeys(Read.Keys.newBuilder().addAllGets(keys.gets()));
+            case ScanQuery scan -> read.setScan(encode(scan));
+            case Query.Search search ->
+                read.setSearch(Read.Search.newBuilder()
+                        .addAllArguments(search.arguments())
+                        .setResp3(search.isResp3())
+                        .setMaxReplyBytes(search.maxReplyBytes())
+                        .addAllReadable(
+                                search.readable().isAll()
+                                        ? List.of()
+                                        : search.readable().list()));
+            case Query.Run run -> read.setRun(run.request());
+            case Query.Count count -> read.setCount(encode(count.selection()));
+            case Query.Changes changes ->
+                read.setChanges(Read.Changes.newBuilder()
+                        .setAfter(changes.after())
+                        .setSpan(encode(changes.span()))
+                        .setMaxBytes(changes.maxBytes())
+                        .setLongPoll(changes.longPoll()));
+            case Query.Release release -> read.setRelease(release.snapshot());
+        };
     }
 
     private static Query query(Read read) {

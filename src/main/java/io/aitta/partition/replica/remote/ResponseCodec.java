@@ -31,24 +31,24 @@ final class ResponseCodec {
     /** Encodes a response. The caller must set the id of the process that sent the request. */
     static ReplicaResponse.Builder encode(Replica.Response response) {
         var encoded = ReplicaResponse.newBuilder();
-        if (response instanceof Replica.Written written) {
-            return encoded.setWritten(encode(written));
-        } else if (response instanceof Replica.ReadValues values) {
-            return encoded.setValues(Values.newBuilder()
-                    .setCorrelation(values.correlation())
-                    .setIndex(values.index())
-                    .setStrong(values.strong())
-                    .addAllOutcomes(values.outcomes()));
-        } else if (response instanceof Replica.Notice notice) {
-            return encoded.setLoaded(ReplicaResponse.Loaded.newBuilder()
-                    .setPartition(PartitionNames.encode(notice.partition()))
-                    .setConnection(notice.connection()));
-        } else if (response instanceof Replica.ReadResult result) {
-            return encoded.setResult(encodeResult(result.reply())
-                    .setCorrelation(result.correlation())
-                    .setFreshIndex(result.freshIndex()));
-        }
-        return encoded.setSettled(encode((Replica.Settled) response));
+        return switch (response) {
+            case Replica.Written written -> encoded.setWritten(encode(written));
+            case Replica.ReadValues values ->
+                encoded.setValues(Values.newBuilder()
+                        .setCorrelation(values.correlation())
+                        .setIndex(values.index())
+                        .setStrong(values.strong())
+                        .addAllOutcomes(values.outcomes()));
+            case Replica.Notice notice ->
+                encoded.setLoaded(ReplicaResponse.Loaded.newBuilder()
+                        .setPartition(PartitionNames.encode(notice.partition()))
+                        .setConnection(notice.connection()));
+            case Replica.ReadResult result ->
+                encoded.setResult(encodeResult(result.reply())
+                        .setCorrelation(result.correlation())
+                        .setFreshIndex(result.freshIndex()));
+            case Replica.Settled settled -> encoded.setSettled(encode(settled));
+        };
     }
 
     static Replica.Response decode(ReplicaResponse response) {
@@ -136,41 +136,42 @@ final class ResponseCodec {
 
     private static Result.Builder encodeResult(BulkReply reply) {
         var result = Result.newBuilder();
-        if (reply instanceof ScanReply.Page page) {
-            return result.setRows(encode(page.rows()).setSnapshot(page.snapshot()))
-                    .setExecutionNanos(page.executionNanos())
-                    .setIndex(page.index())
-                    .setTerm(page.term())
-                    .setTimestampMillis(page.timestampMillis())
-                    .setSlots(SlotRanges.encode(page.slots()));
-        } else if (reply instanceof ChangesReply.Page page) {
-            if (page.hasFence()) {
-                result.setFence(page.fence()).setLocked(page.isLocked());
+        return switch (reply) {
+            case ScanReply.Page page ->
+                result.setRows(encode(page.rows()).setSnapshot(page.snapshot()))
+                        .setExecutionNanos(page.executionNanos())
+                        .setIndex(page.index())
+                        .setTerm(page.term())
+                        .setTimestampMillis(page.timestampMillis())
+                        .setSlots(SlotRanges.encode(page.slots()));
+            case ChangesReply.Page page -> {
+                if (page.hasFence()) {
+                    result.setFence(page.fence()).setLocked(page.isLocked());
+                }
+                yield result.setChanges(encode(page.changes()))
+                        .setIndex(page.index())
+                        .setTerm(page.term())
+                        .setTimestampMillis(page.timestampMillis())
+                        .setSlots(SlotRanges.encode(page.slots()));
             }
-            return result.setChanges(encode(page.changes()))
-                    .setIndex(page.index())
-                    .setTerm(page.term())
-                    .setTimestampMillis(page.timestampMillis())
-                    .setSlots(SlotRanges.encode(page.slots()));
-        } else if (reply instanceof ChangesReply.RetainedRange kept) {
-            return result.setKeptAfter(kept.oldestAfter())
-                    .setIndex(kept.index())
-                    .setSlots(SlotRanges.encode(kept.slots()));
-        } else if (reply instanceof SearchReply.Answered answered) {
-            return result.setSearch(answered.reply());
-        } else if (reply instanceof RunReply.Read read) {
-            return result.setRun(read.response());
-        } else if (reply instanceof CountReply.Counted counted) {
-            var estimate = counted.estimate();
-            return result.setIndex(counted.index())
-                    .setEstimate(Result.Estimate.newBuilder()
-                            .setKeys(estimate.keys())
-                            .setBytes(estimate.bytes())
-                            .setExpiring(estimate.expiring())
-                            .setMeanTtlMillis(estimate.meanTtlMillis())
-                            .setExact(estimate.exact()));
-        }
-        return result.setRejection(encode((Rejection) reply));
+            case ChangesReply.RetainedRange kept ->
+                result.setKeptAfter(kept.oldestAfter())
+                        .setIndex(kept.index())
+                        .setSlots(SlotRanges.encode(kept.slots()));
+            case SearchReply.Answered answered -> result.setSearch(answered.reply());
+            case RunReply.Read read -> result.setRun(read.response());
+            case CountReply.Counted counted -> {
+                var estimate = counted.estimate();
+                yield result.setIndex(counted.index())
+                        .setEstimate(Result.Estimate.newBuilder()
+                                .setKeys(estimate.keys())
+                                .setBytes(estimate.bytes())
+                                .setExpiring(estimate.expiring())
+                                .setMeanTtlMillis(estimate.meanTtlMillis())
+                                .setExact(estimate.exact()));
+            }
+            case Rejection rejection -> result.setRejection(encode(rejection));
+        };
     }
 
     private static BulkReply decode(Result result) {

@@ -110,7 +110,7 @@ public interface PartitionAccess {
      * until a write serves it or it is canceled. The wait survives any outage. If the response is an unknown outcome,
      * and a pop later turns out to have taken elements, they are put back.
      *
-     * @param precheck see {@link DividedRead#ofPrecheck}. Only called if the keys are in several partitions
+     * @param precheck a read of the keys that shows whether the command would find nothing. Only called if the keys are in several partitions
      * @param deadlineNanos the deadline for sending the command's first attempt; it does not limit the wait
      * @param observer called once, by any thread; must not block
      */

@@ -50,7 +50,7 @@ final class Candidates {
         });
         if (!batch.isEmpty()) {
             // No candidate follows, so the visitor's decision does not matter.
-            var unused = visitor.test(batch);
+            var _ = visitor.test(batch);
         }
     }
 }

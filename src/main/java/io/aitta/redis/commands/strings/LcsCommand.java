@@ -11,6 +11,7 @@ import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.commands.Replies;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 
 /** LCS: the longest common subsequence of two strings, by dynamic programming. */
@@ -115,7 +116,7 @@ final class LcsCommand implements Action {
                 j--;
             }
         }
-        return matches;
+        return Collections.unmodifiableList(matches);
     }
 
     /**

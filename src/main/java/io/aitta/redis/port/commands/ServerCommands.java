@@ -123,7 +123,7 @@ public final class ServerCommands {
     }
 
     public static Plan config(Request request) {
-        switch (request.word(1)) {
+        return switch (request.word(1)) {
             case "GET" -> {
                 if (request.size() < 3) {
                     throw request.wrongSubcommandArity();
@@ -136,19 +136,17 @@ public final class ServerCommands {
                                 .filter(name -> pattern.matches(name.getBytes(StandardCharsets.UTF_8))))
                         .collect(Collectors.toSet());
                 settings.keySet().retainAll(names);
-                return Reply.of(settings);
+                yield Reply.of(settings);
             }
-            case "SET" -> {
-                return setConfig(request);
-            }
+            case "SET" -> setConfig(request);
             case "RESETSTAT" -> {
                 request.requireSize(2);
                 request.services.statistics().reset();
                 request.services.permissions().auditChange(request, "resetstat");
-                return Reply.OK;
+                yield Reply.OK;
             }
             default -> throw request.unknownSubcommand();
-        }
+        };
     }
 
     /**

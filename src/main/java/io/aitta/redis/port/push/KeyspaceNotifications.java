@@ -1,5 +1,7 @@
 package io.aitta.redis.port.push;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.TableRoutes;
 import io.aitta.api.Tasks;
@@ -65,7 +67,7 @@ public final class KeyspaceNotifications {
             }
         }
         subscribedEpoch = epoch;
-        unwanted.forEach(id -> tables.remove(id).feed.close());
+        unwanted.forEach(id -> requireNonNull(tables.remove(id)).feed.close());
         return CompletableFuture.allOf(
                 tables.values().stream().map(table -> table.feed.started).toArray(CompletableFuture[]::new));
     }

@@ -17,7 +17,7 @@ public final class PrefixMap<V> {
     PrefixMap(Collection<V> values, Function<V, List<ByteString>> prefixes) {
         for (V value : values) {
             for (var prefix : outermost(prefixes.apply(value))) {
-                byPrefix.computeIfAbsent(prefix, unused -> new ArrayList<>(1)).add(value);
+                byPrefix.computeIfAbsent(prefix, _ -> new ArrayList<>(1)).add(value);
             }
         }
         lengths = byPrefix.keySet().stream()

@@ -24,7 +24,7 @@ public final class SchemaCodec extends Lucene104Codec {
             if (field.type() == SchemaField.Type.VECTOR && field.vector().algorithm() == VectorOptions.Algorithm.HNSW) {
                 var options = field.vector();
                 var format = formats.computeIfAbsent(
-                        List.of(options.maxConnections(), options.efConstruction()), unused -> hnsw(options));
+                        List.of(options.maxConnections(), options.efConstruction()), _ -> hnsw(options));
                 graphs.put(Fields.value(field), format);
             }
         }

@@ -1,5 +1,7 @@
 package io.aitta.redis.types.stream;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
@@ -342,7 +344,7 @@ public final class StreamValue {
     }
 
     public void destroy(ConsumerGroup group) {
-        openGroups.remove(group.name()).deleteRows();
+        requireNonNull(openGroups.remove(group.name())).deleteRows();
         header.setGroups(groupCount() - 1);
     }
 

@@ -3,6 +3,7 @@ package io.aitta.tools.cli.cluster;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.errorprone.annotations.FormatMethod;
 import io.aitta.tools.bench.BenchPlan;
 import io.aitta.tools.bench.BenchReport;
 import io.aitta.tools.bench.BenchReport.IntervalReport;
@@ -127,6 +128,7 @@ record BenchOutput(BenchPlan plan, String table, String transport) {
         return Math.round(number * 1e3) / 1e3;
     }
 
+    @FormatMethod
     private static String text(String format, Object... arguments) {
         return String.format(Locale.ROOT, format, arguments);
     }

@@ -89,7 +89,7 @@ final class ConfigCommand extends CommandGroup {
     }
 
     /** A command that changes one setting. */
-    private abstract static class ChangeCommand extends AdminCliCommand {
+    abstract static class ChangeCommand extends AdminCliCommand {
         @Parameters(index = "0", paramLabel = "SETTING", description = KEY)
         String key;
 

@@ -59,7 +59,7 @@ final class DiskUsageCommand extends AdminCliCommand {
                 .setPrefix(prefix)
                 .setLimit(limit);
         var usage = admin().getDiskUsage(request.build());
-        print(usage, unused -> nodes(usage) + "\n" + tables(usage) + "\n" + keys(usage));
+        print(usage, _ -> nodes(usage) + "\n" + tables(usage) + "\n" + keys(usage));
         if (!isJson()) {
             warnOfGaps(usage);
         }

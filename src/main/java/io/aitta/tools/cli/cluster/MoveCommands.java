@@ -240,7 +240,7 @@ final class MoveCommands {
                 String what = "node " + node + " is primary of " + PartitionId.label(table, partition);
                 return printResult(what + ", epoch " + response.getEpoch(), response);
             }
-            print(response, unused -> "");
+            print(response, _ -> "");
             throw CommandException.notFound(
                     "not done within " + Durations.format(settings().timeout())
                             + ", but the transfer continues; 'aitta partition describe " + table + " " + partition

@@ -44,7 +44,7 @@ final class RebalanceCommand extends AdminCliCommand {
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(dryRun);
         epoch.expected().ifPresent(request::setExpectedEpoch);
         RebalanceResponse plan = admin().rebalance(request.build());
-        Runnable printPlan = () -> print(plan, unused -> MovesReport.plan(plan) + summary(plan) + "\n");
+        Runnable printPlan = () -> print(plan, _ -> MovesReport.plan(plan) + summary(plan) + "\n");
         // Print text output now, so that the user can read the plan while waiting. JSON is printed only if the wait
         // succeeds.
         if (!isJson()) {

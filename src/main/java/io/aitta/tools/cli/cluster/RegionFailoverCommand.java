@@ -65,7 +65,7 @@ final class RegionFailoverCommand extends AdminCliCommand {
         var request = FailOverRequest.newBuilder().setRegion(region);
         FailOverResponse plan = send(request.setDryRun(true));
         if (dryRun) {
-            return print(plan, unused -> report(plan) + (hasBegun(plan) ? "" : "nothing was done\n"));
+            return print(plan, _ -> report(plan) + (hasBegun(plan) ? "" : "nothing was done\n"));
         }
         FailOverResponse response = plan;
         if (!hasBegun(plan)) {

@@ -61,7 +61,7 @@ final class SlowLogCommand extends AdminCliCommand {
                 : String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
         print(
                 slow,
-                unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()))
+                _ -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()))
                         + CrossPartitionReport.causes(slow.getCrossPartitionMap()));
         if (!isJson() && slow.getSilentNodesCount() > 0) {
             warn("no response from " + String.join(", ", slow.getSilentNodesList()));

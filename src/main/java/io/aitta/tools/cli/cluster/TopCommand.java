@@ -70,7 +70,7 @@ final class TopCommand extends AdminCliCommand {
                 .setOrder(order)
                 .setLimit(limit);
         var top = admin().getTop(request.build());
-        print(top, unused -> text(top, order));
+        print(top, _ -> text(top, order));
         if (!isJson() && top.getSilentNodesCount() > 0) {
             warn("the requests of " + String.join(", ", top.getSilentNodesList()) + " are missing: no response");
         }

@@ -108,7 +108,7 @@ public abstract class CliCommand implements Callable<Integer> {
 
     /** Prints a cluster response as one line of text or as JSON. Returns the success exit status. */
     public final int printResult(String text, Message response) {
-        return print(response, unused -> text + "\n");
+        return print(response, _ -> text + "\n");
     }
 
     /** Like {@link #printResult(String, Message)}, for text that includes its line endings. */

@@ -47,6 +47,7 @@ public record IoStreams(
         return terminal && environment.getOrDefault("NO_COLOR", "").isEmpty();
     }
 
+    @SuppressWarnings("SystemConsoleNull") // null again since JDK 25, unless jdk.console names another provider
     public static IoStreams ofProcess() {
         var err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
         var console = System.console();

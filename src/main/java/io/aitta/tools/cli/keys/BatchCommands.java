@@ -7,7 +7,6 @@ import io.aitta.client.DeleteOutcome;
 import io.aitta.client.DeleteResult;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.WriteOutcome;
-import io.aitta.common.Invariant;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.Values;
@@ -162,19 +161,19 @@ final class BatchCommands {
             var report = new KeyReport(this, "reads");
             for (int i = 0; i < outcomes.size(); i++) {
                 String key = keys.get(i);
-                if (outcomes.get(i) instanceof ReadOutcome.Found found) {
-                    var one = report.add(key, true).put("found", true);
-                    if (isJson()) { // values can be large
-                        Values.put(one, found.value(), hex);
+                switch (outcomes.get(i)) {
+                    case ReadOutcome.Found found -> {
+                        var one = report.add(key, true).put("found", true);
+                        if (isJson()) { // values can be large
+                            Values.put(one, found.value(), hex);
+                        }
+                        report.line(key, "\t", Values.encode(found.value().bytes(), hex));
                     }
-                    report.line(key, "\t", Values.encode(found.value().bytes(), hex));
-                } else if (outcomes.get(i) instanceof ReadOutcome.Failed failed) {
-                    report.failedLine(key, failed.error());
-                } else if (outcomes.get(i) instanceof ReadOutcome.Missing) {
-                    report.add(key, false).put("found", false);
-                    report.line(key, " (not found)", ByteString.EMPTY);
-                } else {
-                    throw Invariant.unknownKind(outcomes.get(i));
+                    case ReadOutcome.Failed failed -> report.failedLine(key, failed.error());
+                    case ReadOutcome.Missing _ -> {
+                        report.add(key, false).put("found", false);
+                        report.line(key, " (not found)", ByteString.EMPTY);
+                    }
                 }
             }
             return report.print("");

@@ -92,7 +92,7 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
         try {
             var shards = Shards.of(address);
             return shards.stream()
-                    .sorted(Comparator.comparing(shard -> shard.slots().nextSetBit(0)))
+                    .sorted(Comparator.comparingInt(shard -> shard.slots().nextSetBit(0)))
                     .toList();
         } catch (IOException e) {
             throw new TransferFailure(address + " is a node of a Redis Cluster, whose primaries cannot all be read: "

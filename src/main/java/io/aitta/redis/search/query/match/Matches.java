@@ -74,27 +74,20 @@ public final class Matches {
 
     private static void visit(Node node, Consumer<Node> visitor) {
         visitor.accept(node);
-        if (node instanceof Node.And and) {
-            and.children().forEach(child -> visit(child, visitor));
-        } else if (node instanceof Node.Or or) {
-            or.children().forEach(child -> visit(child, visitor));
-        } else if (node instanceof Node.Not not) {
-            visit(not.child(), visitor);
-        } else if (node instanceof Node.Preferred preferred) {
-            visit(preferred.child(), visitor);
-        } else if (node instanceof Node.Weighted weighted) {
-            visit(weighted.child(), visitor);
-        } else {
-            Invariant.checkKind(
-                    node,
-                    node instanceof Node.Nearest
-                            || node instanceof Node.VectorRange
-                            || node instanceof Node.Tag
-                            || node instanceof Node.Word
-                            || node instanceof Node.Circle
-                            || node instanceof Node.Constant
-                            || node instanceof Node.Range
-                            || node instanceof Node.Missing);
+        switch (node) {
+            case Node.And and -> and.children().forEach(child -> visit(child, visitor));
+            case Node.Or or -> or.children().forEach(child -> visit(child, visitor));
+            case Node.Not not -> visit(not.child(), visitor);
+            case Node.Preferred preferred -> visit(preferred.child(), visitor);
+            case Node.Weighted weighted -> visit(weighted.child(), visitor);
+            case Node.Nearest _,
+                    Node.VectorRange _,
+                    Node.Tag _,
+                    Node.Word _,
+                    Node.Circle _,
+                    Node.Constant _,
+                    Node.Range _,
+                    Node.Missing _ -> {}
         }
     }
 

@@ -88,20 +88,25 @@ public sealed interface Value {
 
     /** A total order: null, then numbers, texts and lists. */
     static int compare(Value one, Value other) {
-        if (one instanceof Numeric first && other instanceof Numeric second) {
-            return Double.compare(first.number(), second.number());
-        } else if (one instanceof Text first && other instanceof Text second) {
-            return ByteString.unsignedLexicographicalComparator().compare(first.bytes(), second.bytes());
-        } else if (one instanceof Items first && other instanceof Items second) {
-            for (int i = 0; i < Math.min(first.items().size(), second.items().size()); i++) {
-                int order = compare(first.items().get(i), second.items().get(i));
-                if (order != 0) {
-                    return order;
+        return switch (one) {
+            case Numeric first when other instanceof Numeric second -> Double.compare(first.number(), second.number());
+            case Text first
+            when other instanceof Text second ->
+                ByteString.unsignedLexicographicalComparator().compare(first.bytes(), second.bytes());
+            case Items first
+            when other instanceof Items second -> {
+                for (int i = 0;
+                        i < Math.min(first.items().size(), second.items().size());
+                        i++) {
+                    int order = compare(first.items().get(i), second.items().get(i));
+                    if (order != 0) {
+                        yield order;
+                    }
                 }
+                yield Integer.compare(first.items().size(), second.items().size());
             }
-            return Integer.compare(first.items().size(), second.items().size());
-        }
-        return Integer.compare(rank(one), rank(other));
+            default -> Integer.compare(rank(one), rank(other));
+        };
     }
 
     private static int rank(Value value) {

@@ -49,10 +49,15 @@ public final class Aitta extends GlobalOptions {
      */
     private static final String LOADED_BY_A_CONNECTION = "io.grpc.netty.shaded.io.grpc.netty.NettyClientHandler";
 
+    /** It would advise an incubating module on stderr, outside the node's log. A logger without a reference forgets its level. */
+    private static final Logger LUCENE = Logger.getLogger("org.apache.lucene.internal.vectorization");
+
     public static void main(String[] args) {
         Logback.configure();
         if (args.length == 0 || !args[0].equals("serve")) {
             keepLibrariesQuiet();
+        } else {
+            LUCENE.setLevel(Level.SEVERE);
         }
         CdsArchive.deleteIfRejected();
         Optional<CdsArchive> missingArchive = CdsArchive.recordedByThisJvm();

@@ -59,7 +59,6 @@
     <netty.version>4.2.22.Final</netty.version>
     <!-- The line of releases that gRPC and Pekko gRPC are built for. -->
     <protobuf.version>3.25.9</protobuf.version>
-    <!-- With 2.5.252 the file grows without bound: JournalSizeTest, and issue 4387 of H2. -->
     <h2.version>2.6.260</h2.version>
     <postgresql.version>42.7.15</postgresql.version>
     <rocksdb.version>11.14.0</rocksdb.version>

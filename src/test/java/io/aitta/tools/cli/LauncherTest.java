@@ -51,10 +51,7 @@ class LauncherTest {
         Files.writeString(home.resolve("pom.xml"), "");
         Files.copy(SCRIPT, home.resolve("aitta"));
         executable(home.resolve("aitta"), null);
-        executable(
-                dir.resolve("jdk/bin/java"),
-                "if [ \"$1\" = -version ]; then echo \"openjdk version \\\"${FAKE_VERSION:-25.0.1}\\\"\" >&2; exit; fi\n"
-                        + "for word in \"$@\"; do echo \"java: $word\"; done; exit 7");
+        fakeJava("for word in \"$@\"; do echo \"java: $word\"; done; exit 7");
         executable(
                 dir.resolve("bin/mvn"),
                 "echo \"mvn: $*\"; mkdir -p target/lib; echo > target/aitta-1.jar; cat; exit ${FAKE_MVN:-0}");
@@ -107,7 +104,7 @@ class LauncherTest {
     @Test
     void anEmptyVariableOfAwsIsUnset() throws Exception {
         run(Map.of(), "get");
-        executable(dir.resolve("jdk/bin/java"), "echo \"${AWS_ENDPOINT_URL-unset} ${AWS_PROFILE-unset} $AWS_REGION\"");
+        fakeJava("echo \"${AWS_ENDPOINT_URL-unset} ${AWS_PROFILE-unset} $AWS_REGION\"");
         var variables = Map.of("AWS_ENDPOINT_URL", "", "AWS_PROFILE", " ", "AWS_REGION", "north");
         assertThat(run(variables, "backup", "list").text).isEqualTo("unset unset north\n");
     }
@@ -158,7 +155,7 @@ class LauncherTest {
     @Test
     void testsThatStartNodesThemselvesHaveTheLaunchersOptions() throws Exception {
         run(Map.of(), "get");
-        executable(dir.resolve("jdk/bin/java"), "echo size_t MaxHeapSize = 1073741824; echo \"$*\"");
+        fakeJava("echo size_t MaxHeapSize = 1073741824; echo \"$*\"");
         assertThat(run(Map.of(), "serve").text.split("\\s+"))
                 .filteredOn(word -> word.matches("-X(X:|m).*") && !word.contains("HugePages"))
                 .containsExactlyElementsOf(LauncherOptions.NODE);
@@ -167,7 +164,7 @@ class LauncherTest {
     @Test
     void aNodeIsSizedByTheMemoryLimitThatItsJvmMisses() throws Exception {
         run(Map.of(), "get");
-        executable(dir.resolve("jdk/bin/java"), """
+        fakeJava("""
                 case $* in
                     *%s) echo '[warning] of the JVM'; echo -XX:MaxRAM=2147483648 ;;
                     *-XX:MaxRAM=2147483648*-version) echo size_t MaxHeapSize = 1073741824 ;;
@@ -240,7 +237,7 @@ class LauncherTest {
 
     /** Returns the JVM's flags as NAME=VALUE, after checking that it has started without a warning. */
     private String realJvmFlags(String variable, String options, String command) throws Exception {
-        executable(dir.resolve("jdk/bin/java"), """
+        fakeJava("""
                 for word; do
                     shift
                     if [ "$word" = -cp ]; then set -- "$@" -XX:+PrintFlagsFinal -version; fi
@@ -326,6 +323,14 @@ class LauncherTest {
         process.getOutputStream().close();
         assertThat(process.waitFor(20, TimeUnit.SECONDS)).isTrue();
         return new Result(process.exitValue(), Files.readString(output, StandardCharsets.UTF_8));
+    }
+
+    /** A JVM that tells its version, and otherwise runs the script. */
+    private void fakeJava(String script) throws IOException {
+        executable(
+                dir.resolve("jdk/bin/java"),
+                "if [ \"$1\" = -version ]; then echo \"openjdk version \\\"${FAKE_VERSION:-25.0.1}\\\"\" >&2; exit; fi\n"
+                        + script);
     }
 
     private static void executable(Path file, String script) throws IOException {

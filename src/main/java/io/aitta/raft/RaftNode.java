@@ -206,6 +206,10 @@ public final class RaftNode {
     }
 
     private void onDurable(Ready ready, long now) {
+        if (primary == null) {
+            // The released step may be that of a primary, whose successor has truncated the log since.
+            ready.effects().removeIf(Effect.ReadLog.class::isInstance);
+        }
         if (pending.hasBarrier()) {
             // The state has the barrier's events already. The barrier's own Durable does the work for both steps.
             return;

@@ -89,6 +89,29 @@ class PendingStepsTest {
     }
 
     @Test
+    void aDeposedPrimaryReadsNoEntriesThatItsSuccessorHasTruncated() {
+        var primary = Bench.primary();
+        primary.tell(new Input.Propose(new byte[1]));
+        primary.acknowledge(B, 2);
+        primary.raft.evictApplied();
+        primary.tell(new Input.Propose(new byte[1]));
+        primary.tell(new Input.Propose(new byte[1]));
+        primary.tell(new Input.PeerReachable(C));
+        // These entries do not fit, so the next proposal reads the log again.
+        primary.tell(new Input.LogRead(C, List.of(new Entry(index(2), term(1), Command.NOOP))));
+        primary.isDiskHeld = true;
+        primary.effects.clear();
+        primary.tell(new Input.Propose(new byte[1]));
+
+        primary.hear(
+                B,
+                append(term(2), 0, index(2), term(1), List.of(new Entry(index(3), term(2), Command.NOOP)), index(2)));
+        primary.tell(DURABLE);
+
+        assertThat(primary.effects).isNotEmpty().noneMatch(Effect.ReadLog.class::isInstance);
+    }
+
+    @Test
     void aHungDiskHoldsBackOnlySoManyResponses() {
         var secondary = writing(append(1, 0, 0, 1));
         int heard = 0;

@@ -518,6 +518,8 @@ final class SimReplica {
     }
 
     private void readLog(Effect.ReadLog read) {
+        // As in the real reader, this throws unless the log has the last entry.
+        durable.log().termAt(read.to());
         later(world.random.nextLong(5 * Plan.MS), () -> {
             var entries = world.troubled() && world.random.nextInt(5) == 0
                     ? binlog.cutEntries(read.from(), read.to())

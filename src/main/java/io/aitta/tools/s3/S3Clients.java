@@ -55,8 +55,11 @@ record S3Clients(
      */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(5);
 
-    /** Temporary credentials are renewed this long before they expire. */
-    private static final Duration RENEWAL_MARGIN = Duration.ofMinutes(1);
+    /** Temporary credentials are renewed this long before they expire, so that this machine's clock may be behind. */
+    private static final Duration RENEWAL_MARGIN = Duration.ofMinutes(5);
+
+    /** Until this long before they expire, the old credentials stay in use if a renewal fails. */
+    private static final Duration STALE_MARGIN = Duration.ofMinutes(1);
 
     /** The SDK's chain fails in the same way whether this machine has no role, or the service for its role is down. */
     private static final String NO_CREDENTIALS =
@@ -224,6 +227,7 @@ record S3Clients(
         // Retries does.
         var cache = CachedSupplier.builder(() -> assumeRole(sts, role, tokenFile))
                 .staleValueBehavior(CachedSupplier.StaleValueBehavior.STRICT)
+                .prefetchJitterEnabled(false)
                 .build();
         AwsCredentialsProvider provider = cache::get;
         try {
@@ -245,7 +249,8 @@ record S3Clients(
                 .credentials();
         return RefreshResult.builder(AwsSessionCredentials.create(
                         granted.accessKeyId(), granted.secretAccessKey(), granted.sessionToken()))
-                .staleTime(granted.expiration().minus(RENEWAL_MARGIN))
+                .prefetchTime(granted.expiration().minus(RENEWAL_MARGIN))
+                .staleTime(granted.expiration().minus(STALE_MARGIN))
                 .build();
     }
 

@@ -137,9 +137,9 @@ final class TableWatcher {
                 boolean mayBeGone =
                         last.getValue().expiresAt().filter(soon::isAfter).isPresent();
                 boolean same = entry.map(ScanEntry::value)
-                        .map(there ->
-                                Optional.of(there.utf8()).equals(last.getValue().value())
-                                        && there.version() == last.getKey())
+                        .map(there -> Optional.of(there.bytes().toStringUtf8())
+                                        .equals(last.getValue().value())
+                                && there.version() == last.getKey())
                         .orElse(mayBeGone || last.getValue().value().isEmpty());
                 if (!same) {
                     different.add(key + " is " + entry + ", not as of " + last);

@@ -38,8 +38,7 @@ public final class Invariant {
      * @param what describes the violation, as a format string for the two numbers
      * @throws Broken unless {@code holds}
      */
-    @SuppressWarnings(
-            "FormatStringAnnotation") // a format method needs varargs, which would box the numbers in each call
+    @FormatMethod
     public static void check(boolean holds, String what, long first, long second) {
         if (!holds) {
             throw broken(what, first, second);

@@ -106,7 +106,7 @@ final class ScratchCluster implements Closeable {
         if (decision instanceof Decision.Changed changed) {
             return changed.next();
         }
-        throw Invariant.broken("the scratch cluster cannot be bootstrapped: " + decision);
+        throw Invariant.broken("the scratch cluster cannot be bootstrapped: %s", decision);
     }
 
     private PartitionId partition() {

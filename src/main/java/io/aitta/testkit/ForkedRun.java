@@ -23,6 +23,7 @@ final class ForkedRun implements NodeRun {
         words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         // As in the launcher: a small common pool would start a thread for every stage of a CompletableFuture.
         words.add("-Djava.util.concurrent.ForkJoinPool.common.parallelism=4");
+        words.addAll(List.of("--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"));
         words.addAll(List.of("-cp", NodeClassPath.get()));
         words.addAll(jvmOptions);
         var overrides = new ArrayList<String>();

@@ -96,6 +96,8 @@ final class NodeClasses {
             var command = List.of(
                     Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                     "-Xshare:dump",
+                    // A JVM prints errors if this option differs from that of its archive.
+                    "--enable-native-access=ALL-UNNAMED",
                     "-Xmx256m",
                     "-XX:+UseSerialGC",
                     "-XX:SharedClassListFile=" + Files.write(work.resolve("all.classlist"), classes),

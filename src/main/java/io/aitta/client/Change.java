@@ -141,7 +141,7 @@ public record Change(
             case KIND_RANGE_DELETED -> Kind.RANGE_DELETED;
             case KIND_FIELDS_CHANGED -> Kind.FIELDS_CHANGED;
             case KIND_PATCHED -> Kind.PATCHED;
-            case KIND_UNSPECIFIED, UNRECOGNIZED -> Kind.OTHER;
+            case KIND_LISTED, KIND_END_OF_LISTING, KIND_UNSPECIFIED, UNRECOGNIZED -> Kind.OTHER;
         };
     }
 }

@@ -104,7 +104,7 @@ final class Results {
             case INCREMENT -> new Step.Incremented(result.getVersion(), result.getNumber());
             case EXPIRE -> new Step.Expired(result.getExisted(), result.getVersion());
             case PERSIST -> new Step.Persisted(result.getExisted(), result.getVersion());
-            case KIND_NOT_SET -> throw new IllegalStateException("an operation without a kind");
+            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> throw new IllegalStateException("an operation without a kind");
         };
     }
 

@@ -25,6 +25,18 @@ public enum Feature {
     /** The lease of a lock is a record in {@code _meta}. Release 0.6.0 would neither renew nor remove it. */
     LEASE_RECORDS(7),
 
+    /** Snapshots of a table, which replicas of release 0.6.0 would not keep. */
+    SNAPSHOTS(7),
+
+    /** Scans in descending order, and ranges in transactions. Replicas of release 0.6.0 would ignore their fields. */
+    RANGES(7),
+
+    /** Keys that are attached to a lease. */
+    KEY_LEASES(7),
+
+    /** The table option {@code previous_values}, which a primary of release 0.6.0 would ignore. */
+    PREVIOUS_VALUES(7),
+
     /** Users with the role monitor, which release 0.6.0 does not know. */
     MONITOR_ROLE(7),
 

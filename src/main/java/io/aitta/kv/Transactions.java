@@ -55,7 +55,7 @@ final class Transactions {
             case EXPIRE -> operation.getExpire().getKey();
             case PERSIST -> operation.getPersist().getKey();
             case GET -> operation.getGet().getKey();
-            case KIND_NOT_SET -> ByteString.EMPTY;
+            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> ByteString.EMPTY;
         };
     }
 

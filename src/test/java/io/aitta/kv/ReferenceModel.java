@@ -358,7 +358,7 @@ final class ReferenceModel {
                 found.flatMap(this::remaining).ifPresent(result::setRemainingMillis);
                 wrote = false;
             }
-            case KIND_NOT_SET -> throw new AssertionError(write);
+            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> throw new AssertionError(write);
         }
         key = switch (write.getKindCase()) {
             case SET -> write.getSet().getKey();
@@ -368,7 +368,7 @@ final class ReferenceModel {
             case EXPIRE -> write.getExpire().getKey();
             case PERSIST -> write.getPersist().getKey();
             case GET -> write.getGet().getKey();
-            case KIND_NOT_SET -> throw new AssertionError(write);
+            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> throw new AssertionError(write);
         };
         result.setExisted(isAlive(before.get(key))).setVersion(versionOf(current(key), 0));
         return wrote;

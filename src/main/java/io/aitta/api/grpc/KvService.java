@@ -1,5 +1,15 @@
 package io.aitta.api.grpc;
 
+import io.aitta.proto.v1.RevokeLeaseResponse;
+import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.proto.v1.KeepAliveResponse;
+import io.aitta.proto.v1.KeepAliveRequest;
+import io.aitta.proto.v1.GrantLeaseResponse;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.CloseSnapshotResponse;
+import io.aitta.proto.v1.CloseSnapshotRequest;
+import io.aitta.proto.v1.TakeSnapshotResponse;
+import io.aitta.proto.v1.TakeSnapshotRequest;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -320,6 +330,16 @@ record KvService(
     }
 
     @Override
+    public CompletionStage<TakeSnapshotResponse> takeSnapshot(TakeSnapshotRequest request) {
+        throw new UnsupportedOperationException("TODO");
+    }
+
+    @Override
+    public CompletionStage<CloseSnapshotResponse> closeSnapshot(CloseSnapshotRequest request) {
+        throw new UnsupportedOperationException("TODO");
+    }
+
+    @Override
     public Source<WatchResponse, NotUsed> watch(WatchRequest request) {
         return watches.watch(request, call);
     }
@@ -327,6 +347,21 @@ record KvService(
     @Override
     public CompletionStage<GetTimeResponse> getTime(GetTimeRequest request) {
         return clock.getTime(request);
+    }
+
+    @Override
+    public CompletionStage<GrantLeaseResponse> grantLease(GrantLeaseRequest request) {
+        throw new UnsupportedOperationException("TODO");
+    }
+
+    @Override
+    public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request) {
+        throw new UnsupportedOperationException("TODO");
+    }
+
+    @Override
+    public CompletionStage<RevokeLeaseResponse> revokeLease(RevokeLeaseRequest request) {
+        throw new UnsupportedOperationException("TODO");
     }
 
     /**

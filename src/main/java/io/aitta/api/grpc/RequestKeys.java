@@ -30,6 +30,8 @@ final class RequestKeys {
             "table",
             "value",
             "RequestHeader.request_id",
+            "RequestHeader.snapshot",
+            "lease",
             "Session.client_id",
             "HashField.name",
             "CollectionElement.items",

@@ -170,7 +170,8 @@ public final class RedisEdits {
             case KIND_FIELDS_CHANGED -> {
                 return translateRows(change, laterMetadata, lists);
             }
-            case KIND_RANGE_DELETED, KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED -> throw unknown("kind of change");
+            case KIND_RANGE_DELETED, KIND_PATCHED, KIND_LISTED, KIND_END_OF_LISTING, KIND_UNSPECIFIED, UNRECOGNIZED ->
+                throw unknown("kind of change");
         }
         return true;
     }

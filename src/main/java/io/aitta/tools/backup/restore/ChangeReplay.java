@@ -280,7 +280,7 @@ final class ChangeReplay {
             }
             case KIND_FIELDS_CHANGED -> rows.changeFields(event);
             case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
-            case KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED ->
+            case KIND_PATCHED, KIND_LISTED, KIND_END_OF_LISTING, KIND_UNSPECIFIED, UNRECOGNIZED ->
                 throw source.corrupt("holds a change of a kind that this release does not know");
         }
     }

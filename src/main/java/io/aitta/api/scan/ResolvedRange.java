@@ -3,8 +3,7 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.TableRoutes;
-import io.aitta.api.TextSanitizer;
-import io.aitta.common.KeyHash;
+import io.aitta.api.keys.RangeValidator;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.platform.config.LimitSettings;
@@ -12,8 +11,6 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import java.util.Locale;
-import java.util.Optional;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -27,27 +24,8 @@ import org.jspecify.annotations.Nullable;
 record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, int checksum) {
     /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
     static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
-        int maxBytes = limits.maxKeyBytes();
-        checkSize(range.getPrefix(), "prefix", maxBytes);
-        checkSize(range.getTag(), "tag", maxBytes);
-        checkSize(range.getStart(), "start", maxBytes);
-        checkSize(range.getEnd(), "end", maxBytes);
-        var between = new KeySpan(range.getStart(), range.getEnd());
-        if (between.isEmpty()) {
-            throw bad("range.end", "the end must come after the start, by the order of their bytes");
-        }
-        var span = KeySpan.ofPrefix(range.getPrefix()).intersection(between);
-        if (span.isEmpty()) {
-            throw bad("range", "no key that begins with the prefix is between the start and the end");
-        }
-        Optional<ByteString> common =
-                KeyHash.tagOf(range.getPrefix().toByteArray()).map(ByteString::copyFrom);
-        ByteString tag = range.getTag().isEmpty() ? null : checkedTag(range.getTag(), common);
-        var slots = tag == null
-                ? span.slots()
-                : KeySpan.ofPrefix(ByteString.copyFrom(keyOf(tag))).slots();
-        // If the prefix contains a whole hash tag, all keys with that prefix have the tag, so no tag filter is needed.
-        return new ResolvedRange(span, common.isPresent() ? null : tag, slots, checksum(table.name(), range));
+        var keys = new RangeValidator("range", limits.maxKeyBytes()).resolve(range);
+        return new ResolvedRange(keys.span(), keys.tag(), keys.slots(), checksum(table.name(), range));
     }
 
     /**
@@ -68,46 +46,6 @@ record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, in
 
     static ApiException bad(String field, String message) {
         return ApiException.inField(ErrorReason.BAD_RANGE, field, message);
-    }
-
-    private static ByteString checkedTag(ByteString tag, Optional<ByteString> common) {
-        if (KeyHash.tagOf(keyOf(tag))
-                .map(ByteString::copyFrom)
-                .filter(tag::equals)
-                .isEmpty()) {
-            throw bad(
-                    "range.tag",
-                    "a hash tag ends before the first '}', so it cannot contain '}'; give it without braces");
-        }
-        if (common.isPresent() && !common.get().equals(tag)) {
-            throw bad(
-                    "range.tag",
-                    "keys that begin with the prefix have another hash tag, '" + TextSanitizer.escaped(common.get())
-                            + "'");
-        }
-        return tag;
-    }
-
-    private static void checkSize(ByteString bytes, String field, int maxBytes) {
-        if (bytes.size() > maxBytes) {
-            throw bad(
-                    "range." + field,
-                    String.format(
-                            Locale.ROOT,
-                            "'%s' has %,d bytes; a key has at most aitta.limits.key-bytes = %,d",
-                            field,
-                            bytes.size(),
-                            maxBytes));
-        }
-    }
-
-    /** The shortest key that has this hash tag: the tag in braces. */
-    static byte[] keyOf(ByteString tag) {
-        byte[] key = new byte[tag.size() + 2];
-        key[0] = '{';
-        tag.copyTo(key, 1);
-        key[key.length - 1] = '}';
-        return key;
     }
 
     private static int checksum(String table, KeyRange range) {

@@ -1,7 +1,5 @@
 package io.aitta.api.scan;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -160,16 +158,7 @@ public record ScanService(
         }
 
         private ScanEntry entry(Row row) {
-            var entry = ScanEntry.newBuilder()
-                    .setKey(row.key())
-                    .setValue(
-                            row.value().isCollection() || row.value().isHeaderOfString()
-                                    ? ByteString.EMPTY
-                                    : UnsafeByteOperations.unsafeWrap(
-                                            row.value().bytes()))
-                    .setType(row.value().type())
-                    .setVersion(row.value().version())
-                    .setFields(collections.length(row.value()));
+            var entry = row.value().toScanEntry(row.key(), collections.length(row.value()));
             expiryClock.remainingMillis(row.value().expiresAtMillis()).ifPresent(entry::setRemainingMillis);
             return entry.build();
         }

@@ -9,6 +9,7 @@ import io.aitta.api.RoutingTable;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Response;
@@ -71,7 +72,7 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
     }
 
     ByteString shortestKey() {
-        return ByteString.copyFrom(ResolvedRange.keyOf(requireNonNull(part.tag())));
+        return TaggedSpan.keyOf(requireNonNull(part.tag()));
     }
 
     /**

@@ -1,9 +1,11 @@
 package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ValueType;
 import java.util.OptionalLong;
 
@@ -52,6 +54,23 @@ public record Value(byte[] bytes, long version, long expiresAtMillis, long field
     /** The length of a string in bytes, even if this is only its header. */
     public int length() {
         return isHeaderOfString() ? Chunks.lengthIn(ByteString.copyFrom(bytes)) : bytes.length;
+    }
+
+    /**
+     * The entry of a scan, without the remaining time to live.
+     *
+     * @param length see {@link CollectionCodec#length}
+     */
+    public ScanEntry.Builder toScanEntry(ByteString key, long length) {
+        return ScanEntry.newBuilder()
+                .setKey(key)
+                .setValue(
+                        isCollection() || isHeaderOfString()
+                                ? ByteString.EMPTY
+                                : UnsafeByteOperations.unsafeWrap(bytes))
+                .setType(type)
+                .setVersion(version)
+                .setFields(length);
     }
 
     public boolean isCollection() {

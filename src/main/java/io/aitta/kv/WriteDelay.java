@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Every reason why a write waits or is sent again, between its lane (the sending node's queue of writes for a
- * partition) and the log. docs/internals/threads.md has the same list as a table.
+ * partition) and the log.
  *
  * <p>The code that delays a write only names the reason. The lane and the primary's queue then act on the reason's
  * {@link Resumer}, so a new reason with an existing resumer needs no new path. A delay is never sent to another node:

@@ -18,7 +18,8 @@ TREE = WORK / "tree"
 MAIN_JAVA = "src/main/java/"
 BROWSER = ("src/main/resources/", "src/site/")
 
-# CONTRIBUTING.md says why these are off.
+# The first six are about style. The other three flag what this code does on purpose: ordinal() as an index, == on objects
+# whose identity matters, and ignoring the future that whenComplete returns.
 DISABLED_CHECKS = ("MissingSummary", "OperatorPrecedence", "BadImport", "NonApiType", "ArrayRecordComponent", "StringSplitter",
                    "EnumOrdinal", "ReferenceEquality", "FutureReturnValueIgnored")
 # picocli and JMH set the fields with these annotations, so no constructor has to.

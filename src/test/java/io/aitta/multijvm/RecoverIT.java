@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * A partition loses its majority for good, and with it some acknowledged writes. The test recovers the partition as
- * docs/operating/cluster.md describes. After that, one of the lost nodes comes back after all, with the lost writes.
+ * docs/operating/recovery.md describes. After that, one of the lost nodes comes back after all, with the lost writes.
  */
 @Timeout(360)
 class RecoverIT {

@@ -71,14 +71,13 @@ final class LoadsTrial implements Callable<Integer> {
             return (long) keys * (SteadyData.key(0).length() + valueBytes);
         }
 
-        /** The time of a step, its rates, and the extrapolation to 1 TB. */
+        /** The time of a step, and its rates. */
         List<String> rates(Duration time) {
             double seconds = time.toNanos() / 1e9;
             return List.of(
                     format("%.1f s", seconds),
                     format("%.0f", bytes() / 1e6 / seconds),
-                    Measurement.rounded(keys / seconds),
-                    format("%.1f", 1e12 / bytes() * seconds / 3_600));
+                    Measurement.rounded(keys / seconds));
         }
     }
 
@@ -106,8 +105,7 @@ final class LoadsTrial implements Callable<Integer> {
 
     private void measure(Data data, String javaOptions) throws IOException {
         String title = format("%,d values of %,d bytes, %,.0f MB", data.keys, data.valueBytes, data.bytes() / 1e6);
-        Report.header(
-                table, List.of(title, "time", "MB/s", "keys a second", "hours for 1 TB", "CPU time, server + command"));
+        Report.header(table, List.of(title, "time", "MB/s", "keys a second", "CPU time, server + command"));
         try (var redis = options.servers(1, "loads-redis");
                 var aitta = options.servers(1, "loads-aitta")) {
             String file = writeAndReloadRdb(redis, data);

@@ -101,7 +101,7 @@ final class RecoveryTrial implements Callable<Integer> {
         if (options.updatesDocs && hasFailed) {
             System.err.println("docs/ was not updated, because a step has failed; see " + log);
         } else if (options.updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/operating/sizing.md");
+            Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("recovery", table.toString(), Files.readString(page)));
         }
         return hasFailed ? 1 : 0;

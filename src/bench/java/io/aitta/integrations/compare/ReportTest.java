@@ -134,15 +134,10 @@ class ReportTest {
 
     @Test
     void theDocsHaveAPlaceForTheResultsOfEachSubcommand() throws Exception {
-        assertThat(Report.inserted("large", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
-                .containsOnlyOnce("| new |");
-        assertThat(Report.inserted(
-                        "applications", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
-                .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/operating/sizing.md"))))
-                .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("restarts", "| new |", Files.readString(Path.of("docs/operating/cluster.md"))))
-                .containsOnlyOnce("| new |");
+        String page = Files.readString(Path.of("docs/reference/performance.md"));
+        for (String subcommand : List.of("large", "applications", "recovery", "restarts")) {
+            assertThat(Report.inserted(subcommand, "| new |", page)).containsOnlyOnce("| new |");
+        }
     }
 
     @Test

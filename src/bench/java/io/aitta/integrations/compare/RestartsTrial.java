@@ -113,7 +113,7 @@ final class RestartsTrial implements Callable<Integer> {
             Files.copy(Files.writeString(output.resolve("restarts.md"), table), System.out);
         }
         if (updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/operating/cluster.md");
+            Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("restarts", table.toString(), Files.readString(page)));
         }
         return errors > 0 ? 1 : 0;

@@ -191,7 +191,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
             throw new Failure("a replica has elements of the key '"
                     + TextFormat.escapeBytes(largeValues.event().getKey())
                     + "', but not the key. If 'aitta check --deep' shows that this replica differs, replace it"
-                    + " (docs/operating/troubleshooting.md). Otherwise create the key as a hash of 1,000 fields, then delete"
+                    + " (docs/operating/recovery.md). Otherwise create the key as a hash of 1,000 fields, then delete"
                     + " it to remove all its elements");
         }
     }

@@ -65,7 +65,7 @@ class CatchUpSimulationTest {
         new CatchUpWorld(seed, planted).randomize().run(WORLD_SECONDS);
     }
 
-    /** The table in docs/operating/sizing.md. */
+    /** The figures in docs/operating/sizing.md. */
     @Test
     void aTerabyteAtTheLowestBandwidthAndTenMegabytesOfWritesASecond() {
         var ample = terabyte(450 * GB, 13);

@@ -5,8 +5,6 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import com.google.common.io.Closer;
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.api.http.HealthChecks;
-import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.snapshot.ClientDelays;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Tokens;
@@ -20,7 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.BooleanSupplier;
-import org.apache.pekko.actor.typed.DispatcherSelector;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,8 +30,10 @@ import org.slf4j.LoggerFactory;
  * <p>Compiled code belongs to the JVM, not to an object. So the requests go to a {@link ScratchCluster}, which shares only
  * the JVM and the disk with the node: no table, no metric and no connection of the node sees them.
  *
- * <p>One thread sends the requests, at most half of the time, and pauses while the node's own clients are delayed, or
- * the node is starved of CPU time.
+ * <p>One thread sends the requests, at most half of the time, and only while the node has no traffic. Real traffic
+ * compiles the same code, and on few cores a warm-up beside it would halve its rate. A pause closes the scratch
+ * cluster, whose timers and heartbeats would keep running. The JIT compiler needs no such care, because it drops the
+ * queued methods that are no longer called.
  */
 final class WarmUp implements AutoCloseable {
     /** The subdirectory of the data directory that holds the scratch cluster's files. */
@@ -45,15 +45,17 @@ final class WarmUp implements AutoCloseable {
      */
     private static final int PASSES = 10_000;
 
-    /** A node that has been the primary for this many writes is as warm as the warm-up would make it. */
-    private static final long ENOUGH_REAL_WRITES = 200_000;
+    /**
+     * The warm-up begins or resumes only after this long without traffic. Otherwise it would start and close a scratch
+     * cluster in each short gap between requests.
+     */
+    private static final Duration QUIET = Duration.ofSeconds(5);
 
     /** Several times the size that the scratch cluster's files can reach. */
     private static final long MIN_FREE_BYTES = 512 << 20;
 
     private static final Duration POLL = Duration.ofMillis(100);
     private static final Duration SLICE = Duration.ofMillis(20);
-    private static final Duration BACKOFF = Duration.ofMillis(250);
 
     private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
@@ -70,15 +72,14 @@ final class WarmUp implements AutoCloseable {
      * What the warm-up needs to know of its node.
      *
      * @param isDue whether the warm-up may begin
-     * @param isObsolete whether the warm-up must end, because the node is stopping or is warm already
-     * @param areClientsDelayed whether real requests have waited for the CPUs or the disk since the last call, or
-     *     the node is starved
+     * @param traffic a number that changes whenever the node works for clients
      * @param needsTokens whether the node's own ports require tokens
      */
     record Host(
             BooleanSupplier isDue,
-            BooleanSupplier isObsolete,
-            BooleanSupplier areClientsDelayed,
+            BooleanSupplier isStopping,
+            BooleanSupplier isStarved,
+            LongSupplier traffic,
             boolean needsTokens,
             boolean hasRedis,
             HealthChecks health) {}
@@ -86,6 +87,7 @@ final class WarmUp implements AutoCloseable {
     private final Host host;
     private final Path directory;
     private final Duration limit;
+    private final Duration quiet;
     private final int passes;
     private final CountDownLatch closed = new CountDownLatch(1);
     private final Thread thread = new Thread(this::runAndLog, "aitta-warm-up");
@@ -93,10 +95,14 @@ final class WarmUp implements AutoCloseable {
     /** The passes that are complete. Confined to the thread of {@link #run}. */
     private int done;
 
-    WarmUp(Host host, Path directory, Duration limit, int passes) {
+    /** The value of {@link Host#traffic} at the last check. Confined to the thread of {@link #run}. */
+    private long traffic;
+
+    WarmUp(Host host, Path directory, Duration limit, Duration quiet, int passes) {
         this.host = host;
         this.directory = directory;
         this.limit = limit;
+        this.quiet = quiet;
         this.passes = passes;
     }
 
@@ -111,36 +117,23 @@ final class WarmUp implements AutoCloseable {
         if (base.sections().warmUp().isZero()) {
             return;
         }
-        var writes = base.resources().counters().writesOrdered();
+        var counters = base.resources().counters();
+        var requests = base.metrics().requests();
         var host = new Host(
                 () -> link.view().current().nodes().size() > 1
                         && health.isReady()
-                        && !link.monitor().isStarved(base.self())
                         && disk.monitor().bytesAboveReserve() >= MIN_FREE_BYTES,
-                () -> base.lifecycle().isStopping() || writes.sum() >= ENOUGH_REAL_WRITES,
-                clientDelays(base, link, disk),
+                base.lifecycle()::isStopping,
+                () -> link.monitor().isStarved(base.self()),
+                // The ports may forward their requests, and the replicas also work for the clients of other nodes.
+                () -> requests.readsAndWrites()
+                        + counters.readsServed().sum()
+                        + counters.clientEntriesApplied().sum(),
                 !base.security().protection().isOpen(),
                 base.settings().redis().enabled(),
                 health);
-        base.opened(new WarmUp(host, directory, base.sections().warmUp(), PASSES))
+        base.opened(new WarmUp(host, directory, base.sections().warmUp(), QUIET, PASSES))
                 .start();
-    }
-
-    private static BooleanSupplier clientDelays(NodeBase base, ClusterLink link, NodeDisk disk) {
-        var threads = link.system().dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
-        var resources = base.resources();
-        var clients = new ClientDelays(resources.clock(), resources.counters(), disk::journalBusyNanos, threads);
-        return new BooleanSupplier() {
-            private long lastWork = clients.work();
-
-            @Override
-            public boolean getAsBoolean() {
-                long before = lastWork;
-                lastWork = clients.work();
-                return clients.areDelayed() && lastWork != before
-                        || link.monitor().isStarved(base.self());
-            }
-        };
     }
 
     void start() {
@@ -153,13 +146,13 @@ final class WarmUp implements AutoCloseable {
             while (!host.isDue().getAsBoolean()) {
                 pause(POLL);
             }
-            log.info("The warm-up begins, in the background");
+            log.info("The warm-up begins. It runs only while this node has no traffic");
             long start = System.nanoTime();
             int percent = run() * 100 / passes;
             log.info(
                     "The warm-up has ended after {} s, with {} % of its requests",
                     NANOSECONDS.toSeconds(System.nanoTime() - start), percent);
-        } catch (CancellationException obsolete) {
+        } catch (CancellationException stopping) {
             log.debug("The warm-up is not needed");
         } catch (IOException | RuntimeException failure) {
             log.warn("The warm-up has failed. This node works, but its first clients will be slower", failure);
@@ -169,21 +162,37 @@ final class WarmUp implements AutoCloseable {
     /** Blocks until the warm-up has ended and its files are deleted, and returns the number of complete passes. */
     int run() throws IOException {
         long deadline = System.nanoTime() + limit.toNanos();
+        traffic = host.traffic().getAsLong();
+        try {
+            while (done < passes) {
+                if (isIdleAfter(quiet, deadline)) {
+                    runWhileIdle(deadline);
+                }
+            }
+        } catch (CancellationException cancelled) {
+            log.debug("The warm-up ends early: {}", cancelled.getMessage());
+        }
+        return done;
+    }
+
+    private void runWhileIdle(long deadline) throws IOException {
         Optional<String> token = host.needsTokens() ? Optional.of(Tokens.create()) : Optional.empty();
         try (var opened = Closer.create()) {
             opened.register(() -> Directories.delete(directory));
             var cluster = opened.register(new ScratchCluster(directory, host.hasRedis(), host.health()));
             while (!cluster.advanceStart()) {
-                pauseBefore(deadline, SLICE);
+                if (!isIdleAfter(SLICE, deadline)) {
+                    return;
+                }
             }
             var protection = token.map(PortSecurity::ofToken).orElse(PortSecurity.NONE);
             var clients = connect(cluster.openPorts(protection), token);
             clients.forEach(opened::register);
-            sendRequests(clients, deadline);
-        } catch (CancellationException cancelled) {
-            log.debug("The warm-up ends early: {}", cancelled.getMessage());
+            Duration took;
+            do {
+                took = sendSlice(clients);
+            } while (done < passes && isIdleAfter(took, deadline));
         }
-        return done;
     }
 
     private static List<Client> connect(ScratchCluster.Endpoints ports, Optional<String> token) {
@@ -199,38 +208,40 @@ final class WarmUp implements AutoCloseable {
         return clients;
     }
 
-    private void sendRequests(List<Client> clients, long deadline) throws IOException {
-        while (done < passes) {
-            long start = System.nanoTime();
-            do {
-                for (var client : clients) {
-                    client.send();
-                }
-                for (var client : clients) {
-                    client.receive();
-                }
-            } while (++done < passes && System.nanoTime() - start < SLICE.toNanos());
-            pauseBefore(deadline, Duration.ofNanos(System.nanoTime() - start));
-        }
-    }
-
-    /** Pauses for the given time, and then for as long as real clients are delayed. */
-    private void pauseBefore(long deadline, Duration time) {
-        boolean areDelayed = host.areClientsDelayed().getAsBoolean();
+    /** Completes passes for about one {@link #SLICE}, and returns the time that they took. */
+    private Duration sendSlice(List<Client> clients) throws IOException {
+        long start = System.nanoTime();
         do {
-            if (System.nanoTime() - deadline >= 0) {
-                throw new CancellationException("its time limit has passed");
+            for (var client : clients) {
+                client.send();
             }
-            pause(areDelayed ? BACKOFF : time);
-            areDelayed = host.areClientsDelayed().getAsBoolean();
-        } while (areDelayed);
+            for (var client : clients) {
+                client.receive();
+            }
+        } while (++done < passes && System.nanoTime() - start < SLICE.toNanos());
+        return Duration.ofNanos(System.nanoTime() - start);
     }
 
-    /** @throws CancellationException if the warm-up must end */
+    /**
+     * Pauses, and returns whether the node has had no traffic since the last call and is not starved of CPU time.
+     *
+     * @throws CancellationException if the warm-up must end
+     */
+    private boolean isIdleAfter(Duration time, long deadline) {
+        pause(time);
+        if (System.nanoTime() - deadline >= 0) {
+            throw new CancellationException("its time limit has passed");
+        }
+        long before = traffic;
+        traffic = host.traffic().getAsLong();
+        return traffic == before && !host.isStarved().getAsBoolean();
+    }
+
+    /** @throws CancellationException if the node is stopping */
     private void pause(Duration time) {
         if (Uninterruptibles.awaitUninterruptibly(closed, time)
-                || host.isObsolete().getAsBoolean()) {
-            throw new CancellationException("the node is stopping, or is warm already");
+                || host.isStopping().getAsBoolean()) {
+            throw new CancellationException("the node is stopping");
         }
     }
 

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -33,7 +34,7 @@ class WarmUpIT {
                     .toArray(String[]::new));
 
     @Test
-    void aWarmUpShowsInNoTableOrStatisticAndLeavesNoFiles() throws IOException {
+    void aWarmUpShowsInNoStatisticPausesForClientsAndLeavesNoFiles() throws IOException {
         var stopped = aitta.nodes().get(0);
         var killed = aitta.nodes().get(1);
         awaitRequests(stopped);
@@ -45,7 +46,20 @@ class WarmUpIT {
                     .contains("total_connections_received:1\r\n", "keyspace_hits:0\r\n", "keyspace_misses:0\r\n");
             assertThat(redis.call("CLIENT", "LIST").toString()).hasLineCount(1);
             assertThat(redis.call("KEYS", "*")).isEqualTo(List.of());
+
+            // The other node has no client, and only applies these writes. From now on, a key expires in each second.
+            for (int seconds = 1; seconds <= 300; seconds++) {
+                assertThat(redis.call("SETEX", "key" + seconds, "" + seconds, "v"))
+                        .isEqualTo("OK");
+            }
+            Await.until("both scratch clusters are closed", Duration.ofMinutes(1), () -> {
+                assertThat(redis.call("SET", "key", "v")).isEqualTo("OK");
+                return Files.notExists(directoryOf(stopped)) && Files.notExists(directoryOf(killed));
+            });
         }
+        // The removals of the expired keys are no traffic.
+        awaitRequests(stopped);
+        awaitRequests(killed);
 
         stopped.stop();
         assertThat(stopped.awaitExit()).isZero();
@@ -53,7 +67,7 @@ class WarmUpIT {
         assertThat(stopped.log()).contains("The warm-up has ended").doesNotContain("warm-up-", "with 100 %");
 
         killed.kill();
-        Path leftOver = Files.createFile(directoryOf(killed).resolve("left-over"));
+        Path leftOver = Files.createDirectories(directoryOf(killed).resolve("left-over"));
         killed.start();
         Await.until("the files of the last warm-up are deleted", Duration.ofMinutes(1), () -> !Files.exists(leftOver));
     }
@@ -78,6 +92,8 @@ class WarmUpIT {
         try {
             return file.getName().matches("\\d+\\.(seg|log)")
                     && Files.readString(file.toPath(), ISO_8859_1).contains("counter:");
+        } catch (NoSuchFileException paused) {
+            return false;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -40,29 +41,41 @@ class WarmUpTest {
     /** In so many passes, each client reconnects, and each kind of request is all but certain to occur. */
     @Test
     void everyRequestSucceedsOnPortsThatRequireAToken() throws IOException {
-        var host = new WarmUp.Host(() -> true, () -> false, () -> false, true, true, health);
+        var host = new WarmUp.Host(() -> true, () -> false, () -> false, () -> 0, true, true, health);
 
         assertThat(warmUp(host, LONG, 250).run()).isEqualTo(250);
     }
 
     @Test
-    void whileClientsAreDelayedNothingIsSentUntilTheTimeLimit() throws IOException {
-        var host = new WarmUp.Host(() -> true, () -> false, () -> true, false, true, health);
+    void whileTheNodeHasTrafficNothingIsStartedUntilTheTimeLimit() throws IOException {
+        var requests = new AtomicInteger();
+        LongSupplier traffic = () -> {
+            assertThat(dir).isEmptyDirectory();
+            return requests.incrementAndGet();
+        };
+        var host = new WarmUp.Host(() -> true, () -> false, () -> false, traffic, false, true, health);
 
-        assertThat(warmUp(host, Duration.ofSeconds(1), 1).run()).isZero();
+        assertThat(warmUp(host, Duration.ofMillis(200), 1).run()).isZero();
+    }
+
+    @Test
+    void aStarvedNodeSendsNothingUntilTheTimeLimit() throws IOException {
+        var host = new WarmUp.Host(() -> true, () -> false, () -> true, () -> 0, false, true, health);
+
+        assertThat(warmUp(host, Duration.ofMillis(200), 1).run()).isZero();
     }
 
     @Test
     void aStopInTheMiddleOfTheStartEndsTheWarmUp() throws IOException {
         var checks = new AtomicInteger();
         BooleanSupplier isStopping = () -> checks.incrementAndGet() > 4;
-        var host = new WarmUp.Host(() -> true, isStopping, () -> false, false, false, health);
+        var host = new WarmUp.Host(() -> true, isStopping, () -> false, () -> 0, false, false, health);
 
         assertThat(warmUp(host, LONG, 1).run()).isZero();
         assertThat(checks).hasValue(5);
     }
 
     private WarmUp warmUp(WarmUp.Host host, Duration limit, int passes) {
-        return new WarmUp(host, dir.resolve(WarmUp.DIRECTORY), limit, passes);
+        return new WarmUp(host, dir.resolve(WarmUp.DIRECTORY), limit, Duration.ofMillis(10), passes);
     }
 }

@@ -2,9 +2,12 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.partition.replica.flow.ReplicaCost;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.platform.metrics.ReplicaMetrics;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.Command;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
@@ -154,10 +157,26 @@ final class RaftEffects {
             local.store().apply(index, term, decoded);
             proposer.applied(entry.term());
             counters.bytesApplied().add(data.batch().length);
+            if (!id.equals(PartitionId.META) && hasClientWrites(decoded.effects())) {
+                counters.clientEntriesApplied().increment();
+            }
         } else {
             local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
         }
         local.applied(entry);
         publications.applied(id, entry, local.isPrimary());
+    }
+
+    /** Whether an entry changes or loads keys. The removal of expired data and other housekeeping do not count. */
+    private static boolean hasClientWrites(Effects effects) {
+        for (int i = 0; i < effects.getChangesCount(); i++) {
+            var change = effects.getChanges(i);
+            if (change.getKind() != Change.Kind.KIND_UNSPECIFIED
+                    && change.getKind() != Change.Kind.EXPIRED
+                    && !change.getEvent().equals(KeyspaceEvent.HEXPIRED.text())) {
+                return true;
+            }
+        }
+        return !effects.getRun().isEmpty();
     }
 }

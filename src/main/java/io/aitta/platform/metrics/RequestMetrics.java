@@ -3,6 +3,7 @@ package io.aitta.platform.metrics;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -97,7 +98,16 @@ public final class RequestMetrics {
      *
      * @param reads the number of reads in each bucket of {@link Latency}; {@code writes} has the same layout
      */
-    record Totals(long[] reads, long[] writes, long failures, long blockedReads, long blockedWrites) {}
+    record Totals(long[] reads, long[] writes, long failures, long blockedReads, long blockedWrites) {
+        long sum() {
+            return Arrays.stream(reads).sum() + Arrays.stream(writes).sum() + failures + blockedReads + blockedWrites;
+        }
+    }
+
+    /** The number of reads and writes that have completed. It falls when a table is dropped. */
+    public long readsAndWrites() {
+        return totals().values().stream().mapToLong(Totals::sum).sum();
+    }
 
     /** The totals for each table label; see {@link TableLabels}. */
     Map<String, Totals> totals() {

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.LongAdder;
  * @param readsServed the keys that were read
  * @param writesOrdered the operations that primaries have appended to their logs
  * @param bytesApplied the bytes of the batches that were applied
+ * @param clientEntriesApplied the applied entries, on primaries and secondaries, in which clients have changed data
  * @param batchesOverlapped the batches that this node's lanes have sent while an earlier batch was outstanding
  * @param batchesVoided those of {@code batchesOverlapped} that had no effect, so that their writes were queued again
  * @param primaryTransfers the durations of the last {@value #TRANSFERS_KEPT} primary transfers from this node, in
@@ -21,6 +22,7 @@ public record ReplicaCounters(
         LongAdder readsServed,
         LongAdder writesOrdered,
         LongAdder bytesApplied,
+        LongAdder clientEntriesApplied,
         LongAdder batchesOverlapped,
         LongAdder batchesVoided,
         Queue<Long> primaryTransfers) {
@@ -28,6 +30,7 @@ public record ReplicaCounters(
 
     public ReplicaCounters() {
         this(
+                new LongAdder(),
                 new LongAdder(),
                 new LongAdder(),
                 new LongAdder(),

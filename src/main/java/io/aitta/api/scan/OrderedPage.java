@@ -14,21 +14,22 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Merges one page from each partition into a single page in key order. The merged page ends at the lowest key at which
+ * Merges one page from each partition into a single page in key order, ascending or descending. The merged page ends at the first key at which
  * any partition's page was cut off, because that partition may hold the very next key. Between calls, this class never
  * holds more than one page of rows. Thread-safe.
  */
 final class OrderedPage {
-    private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
     private static final int SPARE_ROWS = 4;
     private static final int SPARE_BYTES = 4 << 10;
 
     private final int maxRows;
     private final int maxBytes;
+    private final boolean reverse;
+    private final Comparator<ByteString> order;
     private final Reservation memory;
 
     /** The rows merged so far. The map is concurrent, because any thread may clear it when the client disconnects. */
-    private final ConcurrentSkipListMap<ByteString, Row> rows = new ConcurrentSkipListMap<>(ORDER);
+    private final ConcurrentSkipListMap<ByteString, Row> rows;
 
     /** The last key that the merged page covers; null as long as no rows are known to follow the page. */
     @GuardedBy("this")
@@ -39,10 +40,14 @@ final class OrderedPage {
 
     private long chargedBytes;
 
-    OrderedPage(int maxRows, int maxBytes, Reservation memory) {
+    OrderedPage(int maxRows, int maxBytes, boolean reverse, Reservation memory) {
         this.maxRows = maxRows;
         this.maxBytes = maxBytes;
+        this.reverse = reverse;
         this.memory = memory;
+        var ascending = ByteString.unsignedLexicographicalComparator();
+        order = reverse ? ascending.reversed() : ascending;
+        rows = new ConcurrentSkipListMap<>(order);
     }
 
     /**
@@ -63,9 +68,7 @@ final class OrderedPage {
 
     /** Narrows a span to the keys that can still be on the merged page: those up to {@link #last}. */
     synchronized KeySpan narrow(KeySpan span) {
-        return last == null
-                ? span
-                : new KeySpan(span.from(), KeySpan.ofKey(last).to());
+        return last == null ? span : span.upTo(last, reverse);
     }
 
     synchronized void add(Page page) {
@@ -93,7 +96,7 @@ final class OrderedPage {
 
     @GuardedBy("this")
     private boolean isBeyond(ByteString key) {
-        return last != null && ORDER.compare(key, last) > 0;
+        return last != null && order.compare(key, last) > 0;
     }
 
     synchronized Page finish() {

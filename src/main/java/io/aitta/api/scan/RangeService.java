@@ -12,7 +12,6 @@ import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.keys.RequestValidator;
-import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
@@ -32,8 +31,6 @@ import io.aitta.proto.v1.FlushRequest;
 import io.aitta.proto.v1.FlushResponse;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
-import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
-import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -106,85 +103,16 @@ public record RangeService(
         var freshness =
                 ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
         var reader = new SlotReader(partitions, routing, table, freshness);
-        var counted = part.tag() == null
-                ? reader.count(Selection.of(part.span()).sizingElements(), call.deadlineNanos())
-                        .thenApply(total -> CountResponse.newBuilder()
-                                .setKeys(total.keys())
-                                .setBytes(total.bytes())
-                                .setExact(total.exact()))
-                : countTagged(
-                        new TaggedKeys(reader, part, call),
-                        new SlotReader(partitions, routing, table, freshness),
-                        call);
-        return counted.thenApply(total ->
-                total.setHeader(routing.now().header(reader.takePositions())).build());
-    }
-
-    /**
-     * Counts the keys one by one, because there is no estimate for a hash tag.
-     *
-     * @param sizes reads the sizes of collections, of which a scan has only the headers
-     */
-    private static CompletionStage<CountResponse.Builder> countTagged(TaggedKeys keys, SlotReader sizes, Call call) {
-        var total = new TaggedTotal();
-        return keys.visit(false, rows -> {
-                    CompletionStage<Void> sized = CompletableFuture.completedFuture(null);
-                    for (var row : rows) {
-                        if (total.addNeedsSize(row)) {
-                            var key = new Selection(
-                                    KeySpan.ofKey(row.key()),
-                                    SlotRange.ofKey(row.key().toByteArray()),
-                                    false);
-                            sized = sized.thenCompose(
-                                            previous -> sizes.count(key.sizingElements(), call.deadlineNanos()))
-                                    .thenAccept(size -> total.addSize(row, size));
-                        }
-                    }
-                    return sized;
-                })
-                .thenApply(done -> total.response());
-    }
-
-    /** The sum of the keys with a tag. The size of many collections follows from their numbers of rows. Not thread-safe. */
-    private static final class TaggedTotal {
-        /** The size of each collection takes a request. */
-        private static final int MAX_SIZED_COLLECTIONS = 100;
-
-        private long keys;
-        private long bytes;
-        private long collections;
-        private long sizedRows;
-        private long sizedElementBytes;
-        private long unsizedRows;
-        private boolean areSizesExact = true;
-
-        /** Counts a key, and returns whether the caller must call {@link #addSize} for it. */
-        boolean addNeedsSize(Row row) {
-            keys++;
-            if (row.value().fields() == 0) {
-                bytes += row.bytes();
-                return false;
-            }
-            bytes += row.key().size();
-            boolean isSized = ++collections <= MAX_SIZED_COLLECTIONS;
-            unsizedRows += isSized ? 0 : row.value().fields();
-            return isSized;
-        }
-
-        void addSize(Row collection, Estimate size) {
-            sizedRows += collection.value().fields();
-            // The size is 0 if the key was deleted meanwhile.
-            sizedElementBytes += Math.max(0, size.bytes() - collection.key().size());
-            areSizesExact &= size.exact();
-        }
-
-        CountResponse.Builder response() {
-            long unsizedBytes = Math.round((double) unsizedRows * sizedElementBytes / Math.max(1, sizedRows));
-            return CountResponse.newBuilder()
-                    .setKeys(keys)
-                    .setBytes(bytes + sizedElementBytes + unsizedBytes)
-                    .setExact(areSizesExact && unsizedRows == 0);
-        }
+        // There is no estimate for a hash tag.
+        var counted = request.getExact() || part.tag() != null
+                ? new ExactCount(reader, new SlotReader(partitions, routing, table, freshness), call).of(part)
+                : reader.count(Selection.of(part.span()).sizingElements(), call.deadlineNanos());
+        return counted.thenApply(total -> CountResponse.newBuilder()
+                .setHeader(routing.now().header(reader.takePositions()))
+                .setKeys(total.keys())
+                .setBytes(total.bytes())
+                .setExact(total.exact())
+                .build());
     }
 
     private CompletionStage<ResponseHeader> remove(

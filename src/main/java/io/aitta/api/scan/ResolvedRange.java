@@ -29,11 +29,14 @@ record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, in
     }
 
     /**
-     * The same range for an ordered scan. Its checksum differs, so that an ordered scan rejects the cursors of an
-     * unordered one, and vice versa.
+     * The same range for an ordered scan. Each kind of scan has its own checksum, and so rejects the cursors of the others.
      */
-    ResolvedRange inKeyOrder() {
-        return new ResolvedRange(span, tag, slots, ~checksum);
+    ResolvedRange inKeyOrder(boolean reverse, boolean withCondition) {
+        return new ResolvedRange(span, tag, slots, ~checksum + (reverse ? 1 : 0) + (withCondition ? 2 : 0));
+    }
+
+    ResolvedRange within(SlotRange part) {
+        return new ResolvedRange(span, tag, part, checksum);
     }
 
     /** Whether no field is set, so that the range is the whole table. */

@@ -1,5 +1,6 @@
 package io.aitta.api.scan;
 
+import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -8,9 +9,16 @@ import io.aitta.api.Routing;
 import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
+import io.aitta.common.Feature;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RangeDigest;
+import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.platform.config.LimitSettings;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RangeCondition;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
@@ -24,6 +32,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves scans, page by page or as a stream of pages. The next page of a stream is read when the client has taken the
@@ -103,11 +112,25 @@ public record ScanService(
         });
     }
 
+    /** @throws ApiException if the request needs a feature that is not enabled */
+    private static Mode modeOf(ScanRequest request, TableRoutes table) {
+        if (!request.getReverse() && !request.getWithCondition()) {
+            return request.getOrdered() ? Mode.ASCENDING : Mode.BY_BUCKET;
+        }
+        if (!Feature.RANGES.isEnabledAt(table.clusterVersion())) {
+            String field = request.getReverse() ? "reverse" : "with_condition";
+            throw ApiException.inField(
+                    ErrorReason.UPGRADE_NOT_FINALIZED, field, Feature.RANGES.notEnabled("'" + field + "'"));
+        }
+        return request.getReverse() ? Mode.DESCENDING : Mode.ASCENDING;
+    }
+
     /** The pages of one call. Request a page only after the previous one has completed. */
     private final class Scan {
         /** The per-page timeout of a streaming scan. */
         private final long pageNanos;
 
+        private final ScanRequest request;
         private final Call call;
         private final Reservation memory;
         private final TableRoutes table;
@@ -123,19 +146,24 @@ public record ScanService(
 
         /** @throws ApiException if the request is invalid */
         Scan(ScanRequest request, long pageNanos, Call call) {
+            this.request = request;
             this.call = call;
             this.memory = call.memory();
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
             var range = ResolvedRange.of(request.getRange(), table, limits);
-            part = request.getOrdered() ? range.inKeyOrder() : range;
+            var mode = modeOf(request, table);
+            part = mode.isOrdered() ? range.inKeyOrder(request.getReverse(), request.getWithCondition()) : range;
             var freshness = ReadFreshness.of(
                     request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
             var cursor = request.getCursor().isEmpty()
                     ? Cursor.at(part.slots(), null)
                     : Cursor.decode(request.getCursor(), table, part);
             reader = new SlotReader(partitions, routing, table, freshness);
-            rows = new TableScan(reader, part, request, cursor, memory);
+            rows = new TableScan(reader, part, mode, request, cursor, memory);
+            if (request.getWithCondition()) {
+                rows.releaseSnapshots();
+            }
             // The limit is unsigned: a negative value is a number beyond any table's size. 0 means no limit.
             left = request.getLimit() <= 0 ? Long.MAX_VALUE : request.getLimit();
         }
@@ -170,6 +198,9 @@ public record ScanService(
              * and any thread may clear them when the client disconnects.
              */
             private final Queue<ScanEntry> entries = new ConcurrentLinkedQueue<>();
+
+            /** The last key that the previous page covers; null for the first page. */
+            private final @Nullable ByteString after = rows.cursor().after();
 
             private long chargedBytes;
             private final long begunNanos = System.nanoTime();
@@ -239,10 +270,37 @@ public record ScanService(
                 entries.clear();
                 memory.add(-chargedBytes);
                 response.setHeader(routing.now().header(reader.takePositions()));
-                if (!rows.hasEnded()) {
+                boolean stops = request.getEndsAtLimit() && response.getEntriesCount() == left;
+                if (stops) {
+                    rows.releaseSnapshots();
+                } else if (!rows.hasEnded()) {
                     response.setCursor(rows.cursor().encode(table, part));
                 }
+                if (request.getWithCondition()) {
+                    var found = response.getEntriesList();
+                    var last = stops
+                            ? found.getLast().getKey()
+                            : rows.hasEnded() ? null : rows.cursor().after();
+                    response.setUnchanged(unchanged(found, last));
+                }
                 return CompletableFuture.completedFuture(response.build());
+            }
+
+            /** @param last the last key that this page covers; null if it reaches the end of the range */
+            private Compare unchanged(List<ScanEntry> found, @Nullable ByteString last) {
+                var range = request.getRange();
+                var covered = new KeySpan(range.getStart(), range.getEnd());
+                covered = after == null ? covered : covered.beyond(after, request.getReverse());
+                covered = last == null ? covered : covered.upTo(last, request.getReverse());
+                var digest = new RangeDigest();
+                found.forEach(entry -> digest.add(entry.getKey(), entry.getVersion()));
+                return Compare.newBuilder()
+                        .setRangeCondition(RangeCondition.newBuilder()
+                                .setRange(range.toBuilder()
+                                        .setStart(covered.from())
+                                        .setEnd(covered.to()))
+                                .setDigest(digest.bytes()))
+                        .build();
             }
         }
     }

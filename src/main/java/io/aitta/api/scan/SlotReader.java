@@ -175,7 +175,7 @@ public final class SlotReader {
         Attempt count = share -> partitions
                 .count(
                         table.id(share.partition),
-                        new Selection(keys.span(), share.slots, false, false, keys.sizesElements()),
+                        new Selection(keys.span(), share.slots, keys.mode()),
                         freshness.in(table).of(share.partition),
                         deadlineNanos)
                 .thenApply(reply -> {

@@ -10,9 +10,11 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.partition.replica.requests.ScanQuery;
 import io.aitta.partition.replica.requests.ScanReply;
 import io.aitta.proto.v1.ScanRequest;
+import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class TableScan {
     private final SlotReader reader;
     private final ResolvedRange range;
+    private final Mode mode;
     private final ScanRequest options;
     private final Reservation memory;
 
@@ -43,13 +46,18 @@ public final class TableScan {
     private boolean releasesSnapshots;
 
     /**
-     * @param options the source of the flags {@code keys_only}, {@code ordered} and {@code relaxed}. Its other fields
-     *     are ignored
+     * @param options the source of the flags {@code keys_only} and {@code relaxed}. Its other fields are ignored
      */
     TableScan(
-            SlotReader reader, ResolvedRange range, ScanRequest options, @Nullable Cursor cursor, Reservation memory) {
+            SlotReader reader,
+            ResolvedRange range,
+            Mode mode,
+            ScanRequest options,
+            @Nullable Cursor cursor,
+            Reservation memory) {
         this.reader = reader;
         this.range = range;
+        this.mode = mode;
         this.options = options;
         this.cursor = cursor;
         this.memory = memory;
@@ -80,7 +88,7 @@ public final class TableScan {
                 .intersection(SlotRange.ofBuckets(bucket, KeyHash.BUCKETS - 1))
                 .map(slots -> Cursor.at(slots, after));
         var options = ScanRequest.newBuilder().setKeysOnly(true).build();
-        return new TableScan(reader, range, options, from.orElse(null), Reservation.NONE);
+        return new TableScan(reader, range, Mode.BY_BUCKET, options, from.orElse(null), Reservation.NONE);
     }
 
     public boolean hasEnded() {
@@ -94,7 +102,12 @@ public final class TableScan {
 
     /** Reads the next rows. The list can be empty even if more rows follow. A failed read does not move the cursor. */
     public CompletionStage<List<Row>> read(int maxRows, int maxBytes, long deadlineNanos) {
-        Supplier<CompletionStage<List<Row>>> retry = () -> read(maxRows, maxBytes, deadlineNanos);
+        return readPage(maxRows, maxBytes, deadlineNanos).thenApply(Page::rows);
+    }
+
+    /** Like {@link #read}, with what a scan of the mode {@code COUNTING} has counted. */
+    CompletionStage<Page> readPage(int maxRows, int maxBytes, long deadlineNanos) {
+        Supplier<CompletionStage<Page>> retry = () -> readPage(maxRows, maxBytes, deadlineNanos);
         var from = cursor();
         var rest = new SlotRange(from.slots().first(), range.slots().last());
         var share = from.snapshot().isEmpty() ? reader.firstShareOf(rest) : new Share(from.partition(), from.slots());
@@ -102,7 +115,7 @@ public final class TableScan {
             // The cursor names a partition that this node does not know yet: it came from a node that has seen a split.
             return reader.redirect(deadlineNanos, retry);
         }
-        if (options.getOrdered() && !share.slots().equals(rest)) {
+        if (mode.isOrdered() && !share.slots().equals(rest)) {
             return merge(from.after(), maxRows, maxBytes, deadlineNanos);
         }
         var query = query(range.span(), share, from, maxRows, maxBytes);
@@ -114,7 +127,7 @@ public final class TableScan {
                 return share.equals(reader.firstShareOf(rest)) ? reader.redirect(deadlineNanos, retry) : retry.get();
             }
             moveTo(after(page, share));
-            return CompletableFuture.completedFuture(page.rows().rows());
+            return CompletableFuture.completedFuture(page.rows());
         });
     }
 
@@ -126,15 +139,14 @@ public final class TableScan {
                     ? null
                     : Cursor.at(new SlotRange(last + 1, range.slots().last()), null);
         }
-        int reached = options.getOrdered() ? 0 : KeyHash.bucketOf(key.toByteArray()) * KeyHash.SLOTS_PER_BUCKET;
+        int reached = mode.isOrdered() ? 0 : KeyHash.bucketOf(key.toByteArray()) * KeyHash.SLOTS_PER_BUCKET;
         return new Cursor(
                 new SlotRange(Math.max(share.slots().first(), reached), last), key, share.partition(), page.snapshot());
     }
 
-    private CompletionStage<List<Row>> merge(
-            @Nullable ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
+    private CompletionStage<Page> merge(@Nullable ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
         var from = Cursor.at(range.slots(), after);
-        var merged = new OrderedPage(maxRows, maxBytes, memory);
+        var merged = new OrderedPage(maxRows, maxBytes, mode == Mode.DESCENDING, memory);
         SlotReader.Attempt attempt = share -> {
             var query = query(
                     merged.narrow(range.span()),
@@ -153,12 +165,12 @@ public final class TableScan {
         return reader.forEach(range.slots(), deadlineNanos, attempt).thenApply(done -> {
             var page = merged.finish();
             moveTo(page.next() == null ? null : Cursor.at(range.slots(), page.next()));
-            return page.rows();
+            return page;
         });
     }
 
     private ScanQuery query(KeySpan span, Share share, Cursor from, int maxRows, int maxBytes) {
-        var selection = new Selection(span, share.slots(), options.getOrdered());
+        var selection = new Selection(span, share.slots(), mode);
         return new ScanQuery(
                 selection,
                 range.tag(),

@@ -9,6 +9,7 @@ import io.aitta.api.RoutingTable;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -17,30 +18,22 @@ import io.aitta.partition.replica.requests.Write;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.DeleteResponse;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
-import io.aitta.proto.v1.ScanRequest;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 
 /**
  * The keys in a range that share a hash tag. They are not contiguous in key order, so they are found by paging through
- * a snapshot of their bucket. If the snapshot is lost, the request fails rather than continuing on another one.
+ * a snapshot of their bucket.
  *
  * @param part the range. It must have a hash tag, and therefore covers only one slot
  */
 record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
-    static final int PAGE_ROWS = 512;
-    /** The size limit for the keys and values in a page. It may be exceeded by one row. */
-    static final int PAGE_BYTES = 256 << 10;
-
     /**
      * The outcome assumed for a FAST delete, which is acknowledged before its real outcome is known: the key existed
      * and was removed.
@@ -48,28 +41,6 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
     private static final Outcome ASSUMED_DELETED = Outcome.newBuilder()
             .setDelete(DeleteResponse.newBuilder().setExisted(true).setApplied(true))
             .build();
-
-    /**
-     * Visits all keys. Only one page is in memory.
-     *
-     * @param visitor receives every page, which can be empty. The next page follows when the returned stage completes.
-     *     If the stage fails, so does the visit
-     * @return fails with an {@link ApiException} if the bucket cannot be read to its end
-     */
-    CompletionStage<Void> visit(boolean keysOnly, Function<List<Row>, CompletionStage<?>> visitor) {
-        var scan = scan(keysOnly);
-        return CompletableFuture.completedFuture(null)
-                .thenCompose(begin -> visitRest(scan, visitor))
-                .exceptionally(failure -> {
-                    scan.releaseSnapshots();
-                    throw retryable(ApiException.of(failure));
-                });
-    }
-
-    private TableScan scan(boolean keysOnly) {
-        var options = ScanRequest.newBuilder().setKeysOnly(keysOnly).build();
-        return new TableScan(reader, part, options, Cursor.at(part.slots(), null), call.memory());
-    }
 
     ByteString shortestKey() {
         return TaggedSpan.keyOf(requireNonNull(part.tag()));
@@ -80,37 +51,7 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
      * that its revision covers their versions. A strong scan waits for their locks.
      */
     CompletionStage<?> awaitTransactions() {
-        var scan = scan(true);
-        scan.releaseSnapshots();
-        return scan.read(1, PAGE_BYTES, call.deadlineNanos());
-    }
-
-    private CompletionStage<Void> visitRest(TableScan scan, Function<List<Row>, CompletionStage<?>> visitor) {
-        if (scan.hasEnded()) {
-            return CompletableFuture.completedFuture(null);
-        }
-        if (call.isExpired()) {
-            throw ApiException.of(
-                    ErrorReason.DEADLINE_EXCEEDED,
-                    "the deadline passed before all keys with the hash tag were looked at");
-        }
-        if (call.context().isCancelled()) {
-            throw ApiException.of(ErrorReason.CONNECTION_LOST, "the client has cancelled the call");
-        }
-        return scan.read(PAGE_ROWS, PAGE_BYTES, call.deadlineNanos())
-                .thenCompose(rows -> visitor.apply(rows).thenCompose(done -> visitRest(scan, visitor)));
-    }
-
-    /**
-     * Converts SCAN_EXPIRED to a retryable error, because the client did not ask for a scan and has no cursor. Other
-     * errors are returned unchanged.
-     */
-    private static ApiException retryable(ApiException error) {
-        return error.reason() == ErrorReason.SCAN_EXPIRED
-                ? ApiException.of(
-                        ErrorReason.NO_PRIMARY,
-                        "the node that looked for the keys was lost, or has too many other scans; send the request again")
-                : error;
+        return RangeWalk.of(reader, part, Mode.BY_BUCKET, call).begin();
     }
 
     /**
@@ -126,9 +67,10 @@ record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
     CompletionStage<List<Position>> remove(
             PartitionAccess partitions, Acknowledgement acknowledgement, long newestVersion) {
         var removal = new Removal();
-        return visit(true, rows -> {
+        return RangeWalk.of(reader, part, Mode.BY_BUCKET, call)
+                .visit(page -> {
                     var writes = new ArrayList<Write>();
-                    for (Row row : rows) {
+                    for (Row row : page.rows()) {
                         if (row.value().version() > newestVersion) {
                             continue;
                         }

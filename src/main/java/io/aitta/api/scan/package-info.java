@@ -6,9 +6,13 @@
  * <p>Scans go through a table bucket by bucket, and through each bucket by key, so a position keeps its meaning when a
  * partition splits ({@code TableScan}). Each query names its slots, and a replica that lacks any of them rejects it;
  * {@code SlotReader} then asks their new owners. The replica that serves a partition's first page keeps its RocksDB
- * snapshot while the scan is open ({@code OpenScans}), and the cursor names it. An ordered scan merges the buckets of a
- * partition ({@code BucketScan}), and then the partitions ({@code OrderedPage}). Keys with the same hash tag share a
- * bucket but are not adjacent; to count or remove them, {@code TaggedKeys} reads that bucket. A Redis cursor is too
- * small to hold a key, so it names the node that remembers the position ({@code ScanCursors}).
+ * snapshot while the scan is open ({@code OpenScans}), and the cursor names it. An ordered scan, in either direction,
+ * merges the buckets of a partition ({@code BucketScan}), and then the partitions ({@code OrderedPage}). The condition
+ * that a page is unchanged follows from its entries and from the cursors before and after it, so replicas know nothing
+ * of it. A Redis cursor is too small to hold a key, so it names the node that remembers the position
+ * ({@code ScanCursors}).
+ *
+ * <p>An exact count is a scan whose pages hold sums instead of keys ({@code ExactCount}). Keys with the same hash tag
+ * share a bucket but are not adjacent, so they are counted in that way, and removed one by one ({@code TaggedKeys}).
  */
 package io.aitta.api.scan;

@@ -47,6 +47,21 @@ public record KeySpan(ByteString from, ByteString to) {
         return intersection(new KeySpan(ofKey(key).to, ByteString.EMPTY));
     }
 
+    /** The keys of this range that come before a key, which must not be empty. */
+    public KeySpan before(ByteString key) {
+        return intersection(new KeySpan(ByteString.EMPTY, key));
+    }
+
+    /** The keys of this range that a scan reaches after a key. */
+    public KeySpan beyond(ByteString key, boolean reverse) {
+        return reverse ? before(key) : after(key);
+    }
+
+    /** The keys of this range that a scan has passed when it has read a key. */
+    public KeySpan upTo(ByteString key, boolean reverse) {
+        return reverse ? intersection(new KeySpan(key, ByteString.EMPTY)) : before(ofKey(key).to);
+    }
+
     /**
      * The hash slots that the keys of this span can have: a single slot if all keys share a prefix that contains a
      * complete hash tag, and otherwise all slots.

@@ -33,9 +33,9 @@ public final class OrderedIndex {
                 && selection.slots().equals(SlotRange.ALL);
     }
 
-    /** Selects the {@link RowLayout#ORDERED} rows of a span. They are in one bucket, so they need no merge. */
-    public static Selection select(KeySpan span) {
-        return new Selection(span, SlotRange.ofBuckets(BUCKET, BUCKET), false);
+    /** Selects the {@link RowLayout#ORDERED} rows of an ordered selection. They are in one bucket, so they need no merge. */
+    public static Selection select(Selection keys) {
+        return new Selection(keys.span(), SlotRange.ofBuckets(BUCKET, BUCKET), keys.mode());
     }
 
     /** The key of the copy of a key's value row. */

@@ -200,7 +200,7 @@ public interface ReplicaStore {
         /**
          * Reads the selected keys with their values, leaving out the slots that the replica does not own.
          *
-         * @param after start after this key; null to start at the beginning of the selection's span
+         * @param after start after this key, in the selection's order; null to start with the first key
          * @param wanted keys for which this is false are skipped
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size of keys and values; at least one row is returned, however large.
@@ -318,8 +318,14 @@ public interface ReplicaStore {
     /**
      * @param next the {@code after} of the next page; null if no rows follow. A page without rows may have a
      *     {@code next}, because one call skips and reads a limited number of rows
+     * @param countedKeys for {@link Selection.Mode#COUNTING}: the number of keys that the page covers besides its rows
+     * @param countedBytes the size of those keys with their values
      */
-    record Page(List<Row> rows, @Nullable ByteString next) {}
+    record Page(List<Row> rows, @Nullable ByteString next, long countedKeys, long countedBytes) {
+        public Page(List<Row> rows, @Nullable ByteString next) {
+            this(rows, next, 0, 0);
+        }
+    }
 
     /**
      * @param expiring how many of the keys have a time to live

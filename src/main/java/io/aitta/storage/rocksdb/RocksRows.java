@@ -25,7 +25,7 @@ final class RocksRows implements RowReader {
      * The size of the buffer through which small keys and rows are read, because allocating an array in native code
      * costs more than a copy.
      */
-    private static final int BUFFER_BYTES = 512;
+    static final int BUFFER_BYTES = 512;
 
     /** The most tombstones and overwritten rows that {@link #peek} steps over to reach the next row. */
     private static final int MAX_PEEK_SKIPS = 256;
@@ -203,14 +203,14 @@ final class RocksRows implements RowReader {
         });
     }
 
-    private static byte[] key(RocksIterator row, byte[] buffer) {
+    static byte[] key(RocksIterator row, byte[] buffer) {
         int length = row.key(buffer);
         return length <= buffer.length
                 ? Arrays.copyOfRange(buffer, RowKeys.DATA_ID_BYTES, length)
                 : RowKeys.withoutDataId(row.key());
     }
 
-    private static byte[] value(RocksIterator row, byte[] buffer) {
+    static byte[] value(RocksIterator row, byte[] buffer) {
         int length = row.value(buffer);
         return length <= buffer.length ? Arrays.copyOf(buffer, length) : row.value();
     }

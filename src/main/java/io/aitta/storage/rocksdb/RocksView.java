@@ -30,7 +30,7 @@ import org.rocksdb.RocksDBException;
 
 /** A point-in-time view of a replica, used for scans and snapshot transfers. */
 final class RocksView implements ReplicaStore.View {
-    /** The maximum number of rows that one call of a scan skips. */
+    /** The maximum number of rows that one call of a scan skips or counts. */
     static final int MAX_SKIPPED_ROWS = 10_000;
     /** The approximate size of the rows that one call of a scan reads, even if it returns only their keys. */
     static final int READ_BYTES = 16 << 20;
@@ -68,7 +68,7 @@ final class RocksView implements ReplicaStore.View {
             int maxBytes,
             boolean keysOnly,
             long nowMillis) {
-        if (selection.fromRandomKey()) {
+        if (selection.mode() == Selection.Mode.FROM_RANDOM_KEY) {
             var rest = guard.call("seek a random key", () -> RandomSeek.resolve(snapshot, selection));
             return scan(rest, after, wanted, maxRows, maxBytes, keysOnly, nowMillis);
         }
@@ -76,7 +76,7 @@ final class RocksView implements ReplicaStore.View {
                 ? new BucketScan(
                         snapshot,
                         RowLayout.ORDERED,
-                        OrderedIndex.select(selection.span()),
+                        OrderedIndex.select(selection),
                         after == null ? null : OrderedIndex.row(after))
                 : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
         return guard.call("scan", () -> {
@@ -84,12 +84,14 @@ final class RocksView implements ReplicaStore.View {
             long bytes = 0;
             long readBytes = 0;
             int skipped = 0;
+            long countedKeys = 0;
+            long countedBytes = 0;
             ByteString last = null;
             while (scan.next()) {
                 var key = RowLayout.keyIn(snapshot.rowKey());
                 boolean isFull = rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes;
                 if (isFull || skipped == MAX_SKIPPED_ROWS || readBytes >= READ_BYTES) {
-                    return new ReplicaStore.Page(rows, last);
+                    return new ReplicaStore.Page(rows, last, countedKeys, countedBytes);
                 }
                 // The value of a filtered-out key still counts as read, but need not be copied.
                 var row = wanted.test(key) ? snapshot.value() : null;
@@ -97,6 +99,10 @@ final class RocksView implements ReplicaStore.View {
                 var stored = row == null ? null : Rows.parse(StoredValue.parser(), row);
                 if (stored == null || Expiry.isExpired(stored, nowMillis)) {
                     skipped++;
+                } else if (selection.mode() == Selection.Mode.COUNTING && !SpanEstimate.hasElementRows(stored)) {
+                    skipped++;
+                    countedKeys++;
+                    countedBytes += key.size() + SpanEstimate.inlineBytes(stored) + SpanEstimate.chunkedBytes(stored);
                 } else {
                     boolean hasValue = !keysOnly && !Chunks.isLargeBitmap(stored);
                     if (hasValue && !rows.isEmpty() && Chunks.length(stored) > ReplicaStore.Row.LARGE_BYTES) {
@@ -104,7 +110,9 @@ final class RocksView implements ReplicaStore.View {
                     }
                     var value = Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
                     if (hasValue && Chunks.isChunked(stored)) {
+                        byte[] header = snapshot.rowKey();
                         value = assembled(key, stored);
+                        scan.returnTo(header);
                         readBytes += value.bytes().length;
                     }
                     rows.add(new ReplicaStore.Row(key, value));
@@ -112,7 +120,7 @@ final class RocksView implements ReplicaStore.View {
                 }
                 last = key;
             }
-            return new ReplicaStore.Page(rows, null);
+            return new ReplicaStore.Page(rows, null, countedKeys, countedBytes);
         });
     }
 
@@ -183,12 +191,8 @@ final class RocksView implements ReplicaStore.View {
                 field.key(), field.name(), new Value(stored.getValue().toByteArray(), 0, 0));
     }
 
-    /**
-     * Assembles a chunked string. The snapshot must be positioned at the string's header, and is positioned there again
-     * afterwards.
-     */
+    /** Assembles a chunked string. This moves the snapshot. */
     private Value assembled(ByteString key, StoredValue stored) throws RocksDBException {
-        byte[] header = snapshot.rowKey();
         var prefix = FieldKey.prefixOf(key);
         var string = new Chunks.Assembler(0, Chunks.length(stored));
         snapshot.seek(RowLayout.row(KeyHash.bucketOf(key.toByteArray()), RowLayout.FIELD, prefix));
@@ -204,7 +208,6 @@ final class RocksView implements ReplicaStore.View {
                 snapshot.next();
             }
         }
-        snapshot.seek(header);
         return new Value(string.array(), stored.getVersion(), stored.getExpiresAtMillis());
     }
 

@@ -28,14 +28,29 @@ import org.rocksdb.Snapshot;
  * <p>Every method must be called inside the {@link CloseGuard}. Not thread-safe.
  */
 final class RowSnapshot implements AutoCloseable {
-    /**
-     * The iterator's upper bound, which RocksDB reads in place and allows to change before a seek. Each seek sets its
-     * own bound. With a fixed bound, a scan that moves from one bucket's values to the next bucket's would have to step
-     * over all tombstones in between, such as those of expiry indexes and queues.
-     */
-    private final ByteBuffer bound = ByteBuffer.allocateDirect(RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES);
+    /** The longest row key that can be a bound of the iterator. */
+    private static final int MAX_BOUND_BYTES = 250;
 
-    private final DirectSlice end = new DirectSlice(bound, bound.capacity());
+    /**
+     * A bound of the iterator, which RocksDB reads in place and allows to change before a seek. Each seek sets its own
+     * bounds. With fixed bounds, a step from the last row of a range would have to pass all tombstones up to the next
+     * live row, such as those of expiry indexes and queues.
+     */
+    private static final class Bound {
+        final ByteBuffer bytes = ByteBuffer.allocateDirect(RowKeys.DATA_ID_BYTES + MAX_BOUND_BYTES);
+        final DirectSlice slice = new DirectSlice(bytes, 0);
+
+        /** A longer key is cut off, which moves the bound down. */
+        void set(byte[] key) {
+            int length = Math.min(key.length, bytes.capacity());
+            bytes.put(0, key, 0, length);
+            slice.setLength(length);
+        }
+    }
+
+    private final Bound lower = new Bound();
+    private final Bound upper = new Bound();
+    private final byte[] buffer = new byte[RocksRows.BUFFER_BYTES];
     private final Engine engine;
     private final ReadOptions options;
     private final ApplyStateRecord applyState;
@@ -77,9 +92,10 @@ final class RowSnapshot implements AutoCloseable {
             throws RocksDBException {
         this.engine = engine;
         this.sequence = sequence;
-        bound.put(0, RowKeys.APPLY_STATES.to());
+        upper.set(RowKeys.APPLY_STATES.to());
         options = new ReadOptions()
-                .setIterateUpperBound(end)
+                .setIterateLowerBound(lower.slice)
+                .setIterateUpperBound(upper.slice)
                 .setFillCache(fillsCache)
                 .setSnapshot(sequence);
         rows = engine.db().newIterator(options);
@@ -144,10 +160,39 @@ final class RowSnapshot implements AutoCloseable {
 
     /** Like {@link #seek(byte[])}, but iteration ends after the last row of {@code lastType} in {@code lastBucket}. */
     void seek(byte[] rowKey, int lastBucket, byte lastType) {
-        requireOpen();
-        bound.put(0, RowKeys.row(applyState.getDataId(), RowLayout.end(lastBucket, lastType)));
-        rows.seek(RowKeys.row(applyState.getDataId(), rowKey));
+        seekFirst(rowKey, RowLayout.end(lastBucket, lastType));
+    }
+
+    /** Moves to the first row of {@code [from, to)}. If {@code to} is long, iteration may continue beyond it. */
+    void seekFirst(byte[] from, byte[] to) {
+        endAt(to);
+        lower.slice.setLength(0);
+        rows.seek(RowKeys.row(applyState.getDataId(), from));
         key = null;
+    }
+
+    /**
+     * Moves to the last row of {@code [from, to)}, for an iteration by {@link #previous}. If {@code from} is long, iteration
+     * may continue beyond it.
+     */
+    void seekLast(byte[] from, byte[] to) throws RocksDBException {
+        endAt(to);
+        lower.set(RowKeys.row(applyState.getDataId(), from));
+        moveBefore(to);
+    }
+
+    private void endAt(byte[] to) {
+        requireOpen();
+        byte[] end = to.length <= MAX_BOUND_BYTES ? to : RowLayout.end(RowLayout.bucketOf(to), RowLayout.typeOf(to));
+        upper.set(RowKeys.row(applyState.getDataId(), end));
+    }
+
+    private void moveBefore(byte[] rowKey) throws RocksDBException {
+        rows.seekForPrev(RowKeys.row(applyState.getDataId(), rowKey));
+        key = null;
+        if (isAtRow() && Arrays.equals(rowKey(), rowKey)) {
+            previous();
+        }
     }
 
     /**
@@ -155,12 +200,7 @@ final class RowSnapshot implements AutoCloseable {
      * that row's bucket.
      */
     void seekBefore(byte[] rowKey) throws RocksDBException {
-        byte[] target = RowKeys.row(applyState.getDataId(), rowKey);
-        rows.seekForPrev(target);
-        if (isAtRow() && Arrays.equals(rows.key(), target)) {
-            rows.prev();
-        }
-        key = null;
+        moveBefore(rowKey);
         if (!isAtRow()) {
             throw new IllegalStateException("this snapshot of the store has no row before the given key");
         }
@@ -178,6 +218,11 @@ final class RowSnapshot implements AutoCloseable {
         key = null;
     }
 
+    void previous() {
+        rows.prev();
+        key = null;
+    }
+
     /** @throws RocksDBException if the disk fails, because a failed iterator would otherwise look exhausted */
     boolean isAtRow() throws RocksDBException {
         if (!rows.isValid()) {
@@ -190,18 +235,18 @@ final class RowSnapshot implements AutoCloseable {
     /** The key of the current row, as in {@link RowLayout}. */
     byte[] rowKey() {
         if (key == null) {
-            key = RowKeys.withoutDataId(rows.key());
+            key = RocksRows.key(rows, buffer);
         }
         return key;
     }
 
     byte[] value() {
-        return rows.value();
+        return RocksRows.value(rows, buffer);
     }
 
-    /** The size of the value, without copying it. */
+    /** The size of the value, without copying all of it. */
     int valueLength() {
-        return rows.value(ByteBuffer.allocate(0));
+        return rows.value(buffer);
     }
 
     /** Idempotent. Must not be called while another method runs. */
@@ -211,7 +256,8 @@ final class RowSnapshot implements AutoCloseable {
             closed = true;
             rows.close();
             options.close();
-            end.close();
+            lower.slice.close();
+            upper.slice.close();
             if (sequence != null) {
                 engine.renewableSnapshots.remove(this);
                 engine.db().releaseSnapshot(sequence);

@@ -7,6 +7,7 @@ import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -76,14 +77,9 @@ final class SpanEstimate {
             var stored = Rows.parse(StoredValue.parser(), value);
             if (!Expiry.isExpired(stored, nowMillis)) {
                 keys++;
-                bytes += key.length
-                        - RowLayout.PREFIX_BYTES
-                        + stored.getPackedRows().size();
-                if (Chunks.isChunked(stored)) {
-                    chunkedBytes += Chunks.isLargeBitmap(stored) ? Chunks.storedBytes(stored) : Chunks.length(stored);
-                } else if (stored.getFields() == 0) {
-                    bytes += stored.getValue().size();
-                } else if (selection.sizesElements()) {
+                bytes += key.length - RowLayout.PREFIX_BYTES + inlineBytes(stored);
+                chunkedBytes += chunkedBytes(stored);
+                if (selection.sizesElements() && hasElementRows(stored)) {
                     collections.add(RowLayout.keyIn(key));
                 }
             }
@@ -104,6 +100,26 @@ final class SpanEstimate {
                 Math.round(expiring * times),
                 Math.round(ttlMillis / Math.max(1, expiring)),
                 isExact);
+    }
+
+    /** The size of the string or the packed collection in a key's own row. */
+    static int inlineBytes(StoredValue row) {
+        return row.getFields() == 0
+                ? row.getValue().size()
+                : row.getPackedRows().size();
+    }
+
+    /** The size of a key's chunks; 0 unless it is a chunked string. */
+    static long chunkedBytes(StoredValue row) {
+        if (!Chunks.isChunked(row)) {
+            return 0;
+        }
+        return Chunks.isLargeBitmap(row) ? Chunks.storedBytes(row) : Chunks.length(row);
+    }
+
+    /** Whether a key is a collection whose size does not follow from the key's own row. */
+    static boolean hasElementRows(StoredValue row) {
+        return row.getFields() > 0 && !Chunks.isChunked(row) && !PackedRows.isPacked(row);
     }
 
     /**

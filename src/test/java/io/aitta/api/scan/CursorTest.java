@@ -60,7 +60,10 @@ class CursorTest {
     void aCursorOfAnotherRangeTableOrPartitionIsRejected(@ForAll @IntRange(min = 256) int beyond) {
         var cursor = new Cursor(SLOTS, ByteString.copyFromUtf8("k"), 3, "n1/1");
         rejects(cursor.encode(TABLE, PART).toByteArray(), part("k"));
-        rejects(cursor.encode(TABLE, PART).toByteArray(), PART.inKeyOrder());
+        rejects(cursor.encode(TABLE, PART).toByteArray(), PART.inKeyOrder(false, false));
+        byte[] ascending = cursor.encode(TABLE, PART.inKeyOrder(false, false)).toByteArray();
+        rejects(ascending, PART.inKeyOrder(true, false));
+        rejects(ascending, PART.inKeyOrder(false, true));
         rejects(Cursor.at(SLOTS, null).encode(TABLE, part("{t}")).toByteArray(), part("{t}"));
         rejects(cursor.encode(table("test", 2), PART).toByteArray(), PART);
         rejects(cursor.encode(table("another cluster", 1), PART).toByteArray(), PART);

@@ -1,5 +1,6 @@
 package io.aitta.api.scan;
 
+import static io.aitta.api.Requests.utf8;
 import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,8 +12,11 @@ import io.aitta.api.Routing;
 import io.aitta.api.TestCalls;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RangeDigest;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplicas;
@@ -30,6 +34,7 @@ import io.aitta.partition.replica.requests.ScanReply;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ScanRequest;
+import io.aitta.proto.v1.ScanResponse;
 import io.aitta.redis.codec.ElementCodec;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -83,6 +88,53 @@ class ScanAcrossSplitsTest {
                 .isEqualTo(KEYS);
     }
 
+    @RepeatedTest(4)
+    void aReverseScanReturnsEveryKeyInDescendingOrder(RepetitionInfo seed) {
+        assertThat(new Table(seed).keys(ScanRequest.newBuilder().setReverse(true)))
+                .isEqualTo(KEYS.reversed());
+    }
+
+    @RepeatedTest(8)
+    void theConditionsOfThePagesDivideTheRange(RepetitionInfo seed) {
+        boolean reverse = seed.getCurrentRepetition() % 2 == 0;
+        var range = List.of(
+                        KeyRange.newBuilder(),
+                        KeyRange.newBuilder()
+                                .setPrefix(utf8("k1"))
+                                .setStart(utf8("k11"))
+                                .setEnd(utf8("k19")),
+                        KeyRange.newBuilder().setTag(utf8("foo")),
+                        KeyRange.newBuilder().setPrefix(utf8("nothing")))
+                .get((seed.getCurrentRepetition() - 1) / 2)
+                .build();
+        var table = new Table(seed);
+        var pages = table.pages(
+                ScanRequest.newBuilder().setRange(range).setReverse(reverse).setWithCondition(true));
+
+        var start = range.getStart();
+        for (var page : reverse ? pages.reversed() : pages) {
+            var condition = page.getUnchanged().getRangeCondition();
+            var part = condition.getRange();
+            assertThat(part)
+                    .isEqualTo(range.toBuilder()
+                            .setStart(start)
+                            .setEnd(part.getEnd())
+                            .build());
+            var span = KeySpan.ofPrefix(part.getPrefix()).intersection(new KeySpan(part.getStart(), part.getEnd()));
+            assertThat(page.getEntriesList())
+                    .extracting(entry -> entry.getKey().toStringUtf8())
+                    .containsExactlyInAnyOrderElementsOf(KEYS.stream()
+                            .filter(key ->
+                                    span.contains(utf8(key)) && (part.getTag().isEmpty() || key.endsWith("{foo}")))
+                            .toList());
+            var digest = new RangeDigest();
+            page.getEntriesList().forEach(entry -> digest.add(entry.getKey(), entry.getVersion()));
+            assertThat(condition.getDigest()).isEqualTo(digest.bytes());
+            start = part.getEnd();
+        }
+        assertThat(start).isEqualTo(range.getEnd());
+    }
+
     @RepeatedTest(8)
     void aTagScanFollowsItsSlot(RepetitionInfo seed) {
         var tagged = KeyRange.newBuilder().setTag(ByteString.copyFromUtf8("foo"));
@@ -96,9 +148,15 @@ class ScanAcrossSplitsTest {
         var ranges = new RangeService(
                 table, table.routing, new RequestValidator(OpenServer.LIMITS), OpenServer.fakeCommands());
         for (int i = 0; i < 4; i++) {
-            var count =
-                    ranges.count(CountRequest.newBuilder().setTable(table.name).build(), TestCalls.within(DEADLINE));
-            assertThat(count.toCompletableFuture().join().getKeys()).isEqualTo(KEYS.size());
+            var count = ranges.count(
+                    CountRequest.newBuilder()
+                            .setTable(table.name)
+                            .setExact(i % 2 == 0)
+                            .build(),
+                    TestCalls.within(DEADLINE));
+            var counted = count.toCompletableFuture().join();
+            assertThat(counted.getKeys()).isEqualTo(KEYS.size());
+            assertThat(counted.getBytes()).isEqualTo(2L * String.join("", KEYS).length());
         }
     }
 
@@ -116,25 +174,34 @@ class ScanAcrossSplitsTest {
         Table(RepetitionInfo seed) {
             random = new Random(seed.getCurrentRepetition());
             losesSnapshots = seed.getCurrentRepetition() % 2 == 0;
-            topology.publish(FakeTopology.of(10, name, 1));
+            topology.publish(FakeTopology.of(10, name, 1).toBuilder()
+                    .setClusterVersion(Release.CURRENT.maxVersion())
+                    .build());
             var sets = KEYS.stream().map(ByteString::copyFromUtf8).map(key -> Operations.set(key, key, null));
             Entries.apply(store.replica(id(0)), 1, sets.toList());
             start(id(0));
         }
 
         List<String> keys(ScanRequest.Builder request) {
+            return pages(request).stream()
+                    .flatMap(page -> page.getEntriesList().stream())
+                    .map(entry -> entry.getKey().toStringUtf8())
+                    .toList();
+        }
+
+        List<ScanResponse> pages(ScanRequest.Builder request) {
             var scans = new ScanService(this, routing, OpenServer.LIMITS, ElementCodec.ALL_TYPES);
-            var keys = new ArrayList<String>();
+            var pages = new ArrayList<ScanResponse>();
             do {
                 request.setTable(name).setLimit(random.nextInt(1, 30));
                 var page = scans.scanPage(request.build(), TestCalls.within(DEADLINE))
                         .toCompletableFuture()
                         .join();
                 assertThat(page.getEntriesList()).hasSizeLessThanOrEqualTo((int) request.getLimit());
-                page.getEntriesList().forEach(entry -> keys.add(entry.getKey().toStringUtf8()));
+                pages.add(page);
                 request.setCursor(page.getCursor());
             } while (!request.getCursor().isEmpty());
-            return keys;
+            return pages;
         }
 
         @Override

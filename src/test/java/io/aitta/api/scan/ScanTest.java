@@ -11,6 +11,7 @@ import io.aitta.api.FakeScans;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.StreamReader;
+import io.aitta.common.Release;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.proto.v1.CountRequest;
@@ -109,6 +110,53 @@ class ScanTest {
         assertThat(stream(whole().setLimit(33).build())).hasSize(33);
         assertThat(stream(whole().setLimit(1_000).build())).hasSize(100);
         Eventually.holds(() -> assertThat(scans.snapshots).isEmpty());
+    }
+
+    @Test
+    void aPageThatEndsAtItsLimitHasNoCursorAndKeepsNoSnapshot() {
+        put("{t}", 10);
+        var request = tagged("t").setLimit(4).setEndsAtLimit(true).build();
+
+        var page = kv.scanPage(request);
+        assertThat(page.getEntriesCount()).isEqualTo(4);
+        assertThat(page.getCursor()).isEmpty();
+        assertThat(scans.snapshots).isEmpty();
+
+        scans.pageRows = 3;
+        assertThat(kv.scanPage(request).getCursor())
+                .as("the cursor of a shorter page")
+                .isNotEmpty();
+        assertThat(scans.snapshots).hasSize(1);
+    }
+
+    @Test
+    void aScanWithConditionsKeepsNoSnapshotAndCoversNoKeyBeyondItsLimit() {
+        finalizeUpgrade();
+        var longest = "{t}" + "x".repeat(OpenServer.LIMITS.maxKeyBytes() - 3);
+        scans.put(longest, "v");
+        scans.put("{t}y", "v");
+        var request = tagged("t").setWithCondition(true).setLimit(1);
+
+        assertThat(kv.scanPage(request.build()).getCursor()).isNotEmpty();
+        assertThat(scans.snapshots).isEmpty();
+
+        var covered = kv.scanPage(request.setEndsAtLimit(true).build())
+                .getUnchanged()
+                .getRangeCondition()
+                .getRange();
+        assertThat(covered.getEnd()).isEqualTo(utf8(longest + "\0"));
+        assertThat(keys(covered.toBuilder())).containsExactly(longest);
+    }
+
+    @Test
+    void reverseScansAndConditionsWaitForTheUpgrade() {
+        rejected(() -> kv.scanPage(whole().setReverse(true).build()))
+                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED")
+                .saying("'reverse'");
+        rejected(() -> kv.scanPage(whole().setWithCondition(true).build()))
+                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED")
+                .saying("'with_condition'");
+        assertThat(scans.asked).isEmpty();
     }
 
     @Test
@@ -340,6 +388,14 @@ class ScanTest {
 
         assertThat(Futures.getUnchecked(page).getCursor().isEmpty()).isFalse();
         assertThat(scans.asked).hasSize(1);
+    }
+
+    private void finalizeUpgrade() {
+        var current = open.topology.current();
+        open.topology.publish(current.toBuilder()
+                .setEpoch(current.getEpoch() + 1)
+                .setClusterVersion(Release.CURRENT.maxVersion())
+                .build());
     }
 
     private void badRange(KeyRange.Builder range, String field, String saying) {

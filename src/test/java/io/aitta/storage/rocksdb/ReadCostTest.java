@@ -25,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.rocksdb.PerfLevel;
 import org.rocksdb.RocksDBException;
 
@@ -109,6 +111,25 @@ class ReadCostTest {
             engine.db().getPerfContext().reset();
             view.scan(Selection.of(KeySpan.ofPrefix(utf8("x{a}"))), null, key -> true, 10, 1000, true, 1);
         }
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isOne();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"ASCENDING", "DESCENDING"})
+    void aScanDoesNotLookAtRemovedKeysBesideItsSpan(Selection.Mode mode) throws RocksDBException {
+        for (String key : List.of("{t}a", "{t}b1", "{t}b2", "{t}c")) {
+            Writes.apply(replica, Writes.set(key, "v"));
+        }
+        replica.view().close();
+        Writes.apply(replica, Writes.delete("{t}a"), Writes.delete("{t}c"));
+        var span = KeySpan.ofPrefix(utf8("{t}b"));
+        try (var view = replica.view()) {
+            engine.db().getPerfContext().reset();
+            assertThat(view.scan(new Selection(span, span.slots(), mode), null, key -> true, 10, 1000, true, 1)
+                            .rows())
+                    .hasSize(2);
+        }
+        assertThat(removedRowsLookedAt()).isZero();
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isOne();
     }
 

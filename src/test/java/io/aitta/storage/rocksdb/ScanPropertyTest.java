@@ -9,8 +9,10 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.kv.types.Value;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +21,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
@@ -57,62 +60,94 @@ class ScanPropertyTest {
 
     record Cell(ByteString key, ByteString value, int timeToLive) {}
 
-    @Property(tries = 150)
+    @Property(tries = 250)
     @Simulator
     void allPagesTogetherMatchASortedMap(
             @ForAll("cells") List<Cell> cells,
-            @ForAll("spans") KeySpan span,
-            @ForAll("keys") ByteString after,
+            @ForAll("spans") KeySpan bounds,
+            @ForAll("keys") ByteString start,
             @ForAll boolean fromTheBeginning,
             @ForAll @IntRange(min = 1, max = 5) int maxRows,
             @ForAll @IntRange(min = 1, max = 12) int maxBytes,
             @ForAll @IntRange(max = 3) int unwanted,
             @ForAll boolean keysOnly,
-            @ForAll boolean ordered,
+            @ForAll("modes") Mode mode,
+            @ForAll("keys") ByteString deleted,
+            @ForAll boolean flushed,
+            @ForAll boolean hasLongKeys,
             @ForAll boolean indexed,
             @ForAll @IntRange(max = 20) int later) {
         var replica = store.replica(new PartitionId("t", 1, tries++));
         replica.bootstrap(SlotRange.ALL, indexed);
-        var model = new TreeMap<ByteString, Cell>(
-                Comparator.<ByteString>comparingInt(key -> ordered ? 0 : KeyHash.bucketOf(key.toByteArray()))
-                        .thenComparing(ByteString.unsignedLexicographicalComparator()));
-        for (Cell cell : cells) {
-            long index = replica.applyState().getAppliedIndex() + 1;
+        // Long keys do not fit into the bounds of the iterator.
+        var prefix = ByteString.copyFromUtf8(hasLongKeys ? "p".repeat(247) : "");
+        UnaryOperator<ByteString> prefixed = key -> key.isEmpty() ? key : prefix.concat(key);
+        var span = new KeySpan(prefixed.apply(bounds.from()), prefixed.apply(bounds.to()));
+        var after = prefixed.apply(start);
+        var ascending = Comparator.<ByteString>comparingInt(
+                        key -> mode.isOrdered() ? 0 : KeyHash.bucketOf(key.toByteArray()))
+                .thenComparing(ByteString.unsignedLexicographicalComparator());
+        var model = new TreeMap<ByteString, Cell>(mode == Mode.DESCENDING ? ascending.reversed() : ascending);
+        for (Cell given : cells) {
+            var cell = new Cell(prefixed.apply(given.key), given.value, given.timeToLive);
             Entries.apply(replica, NOW, List.of(Operations.set(cell.key, cell.value, cell.timeToLive, null)));
             model.put(cell.key, cell);
         }
+        if (flushed) {
+            store.flush();
+        }
+        Entries.apply(replica, NOW, List.of(Operations.delete(prefixed.apply(deleted), null)));
+        model.remove(prefixed.apply(deleted));
         model.values()
                 .removeIf(cell -> !span.contains(cell.key)
-                        || cell.key.byteAt(0) == unwanted
+                        || cell.key.byteAt(prefix.size()) == unwanted
                         || cell.timeToLive != 0 && cell.timeToLive <= later);
         if (!fromTheBeginning) {
             model.headMap(after, true).clear();
         }
         var found = new ArrayList<Map.Entry<ByteString, ByteString>>();
+        long countedKeys = 0;
+        long countedBytes = 0;
         try (var view = replica.view()) {
             var next = fromTheBeginning ? null : after;
             do {
                 var page = view.scan(
-                        new Selection(span, SlotRange.ALL, ordered),
+                        new Selection(span, SlotRange.ALL, mode),
                         next,
-                        key -> key.byteAt(0) != unwanted,
+                        key -> key.byteAt(prefix.size()) != unwanted,
                         maxRows,
                         maxBytes,
                         keysOnly,
                         NOW + later);
                 assertThat(page.rows().size()).isLessThanOrEqualTo(maxRows);
                 page.rows().forEach(row -> found.add(Map.entry(row.key(), bytes(row.value()))));
+                countedKeys += page.countedKeys();
+                countedBytes += page.countedBytes();
                 next = page.next();
             } while (next != null);
         }
         var expected = new ArrayList<Map.Entry<ByteString, ByteString>>();
         model.values().forEach(cell -> expected.add(Map.entry(cell.key, keysOnly ? ByteString.EMPTY : cell.value)));
-        assertThat(found).isEqualTo(expected);
+        if (mode == Mode.COUNTING) {
+            assertThat(found).isEmpty();
+            assertThat(countedKeys).isEqualTo(model.size());
+            assertThat(countedBytes)
+                    .isEqualTo(model.values().stream()
+                            .mapToLong(cell -> cell.key.size() + cell.value.size())
+                            .sum());
+        } else {
+            assertThat(found).isEqualTo(expected);
+        }
         store.drop(new PartitionId("t", 1, tries - 1));
     }
 
     private static ByteString bytes(Value value) {
         return ByteString.copyFrom(value.bytes());
+    }
+
+    @Provide
+    Arbitrary<Mode> modes() {
+        return Arbitraries.of(Mode.BY_BUCKET, Mode.ASCENDING, Mode.DESCENDING, Mode.COUNTING);
     }
 
     @Provide
@@ -136,7 +171,8 @@ class ScanPropertyTest {
     Arbitrary<List<Cell>> cells() {
         return Combinators.combine(
                         keys(),
-                        Arbitraries.of("", "x", "yyyyyy").map(ByteString::copyFromUtf8),
+                        Arbitraries.of("", "x", "yyyyyy", "z".repeat(Chunks.MAX_UNCHUNKED + 1))
+                                .map(ByteString::copyFromUtf8),
                         Arbitraries.integers().between(0, 15))
                 .as(Cell::new)
                 .list()

@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.Requester;
@@ -167,17 +168,25 @@ public final class RequestCodec {
                 .setSpan(encode(selection.span()))
                 .setSlots(SlotRanges.encode(selection.slots()))
                 .setOrdered(selection.ordered())
-                .setFromRandomKey(selection.fromRandomKey())
+                .setReverse(selection.reverse())
+                .setFromRandomKey(selection.mode() == Mode.FROM_RANDOM_KEY)
+                .setCounting(selection.mode() == Mode.COUNTING)
                 .setSizesElements(selection.sizesElements());
     }
 
     private static Selection decode(Read.Selection selection) {
-        return new Selection(
-                decode(selection.getSpan()),
-                SlotRanges.decode(selection.getSlots()),
-                selection.getOrdered(),
-                selection.getFromRandomKey(),
-                selection.getSizesElements());
+        return new Selection(decode(selection.getSpan()), SlotRanges.decode(selection.getSlots()), modeOf(selection));
+    }
+
+    private static Mode modeOf(Read.Selection selection) {
+        if (selection.getOrdered()) {
+            return selection.getReverse() ? Mode.DESCENDING : Mode.ASCENDING;
+        } else if (selection.getFromRandomKey()) {
+            return Mode.FROM_RANDOM_KEY;
+        } else if (selection.getCounting()) {
+            return Mode.COUNTING;
+        }
+        return selection.getSizesElements() ? Mode.SIZING_ELEMENTS : Mode.BY_BUCKET;
     }
 
     private static Read.Span.Builder encode(KeySpan span) {

@@ -215,7 +215,7 @@ final class ResponseCodec {
     }
 
     private static Result.Rows.Builder encode(ReplicaStore.Page page) {
-        var rows = Result.Rows.newBuilder();
+        var rows = Result.Rows.newBuilder().setCountedKeys(page.countedKeys()).setCountedBytes(page.countedBytes());
         Optional.ofNullable(page.next()).ifPresent(rows::setNext);
         for (var row : page.rows()) {
             var encoded = Result.Row.newBuilder()
@@ -245,7 +245,8 @@ final class ResponseCodec {
                                 row.getFields(),
                                 row.getType())))
                 .toList();
-        return new ReplicaStore.Page(rows, page.hasNext() ? page.getNext() : null);
+        return new ReplicaStore.Page(
+                rows, page.hasNext() ? page.getNext() : null, page.getCountedKeys(), page.getCountedBytes());
     }
 
     private static Result.Changes.Builder encode(ChangeLog.Changes changes) {

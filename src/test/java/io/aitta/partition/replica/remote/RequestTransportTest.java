@@ -113,6 +113,9 @@ class RequestTransportTest {
                 new Query.Changes(Query.Changes.INDEX_ONLY, span, 6, true),
                 new ScanQuery(Selection.fromRandomKeyOf(7), null, null, 1, 1, true, "", false, false),
                 new Query.Count(Selection.of(span)),
+                new Query.Count(Selection.of(span).sizingElements()),
+                new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.DESCENDING)),
+                new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.COUNTING)),
                 new Query.Release("n1/3"))) {
             arrives(new Replica.Read(ReadLevel.STRONG, 0, 0, null, 1, 2, query));
         }
@@ -142,7 +145,7 @@ class RequestTransportTest {
         for (BulkReply reply : List.of(
                 rejection,
                 new ScanReply.Page(new ReplicaStore.Page(rows, utf8("")), "n2/7", 6, 7, 8, new SlotRange(64, 127), 9),
-                new ScanReply.Page(new ReplicaStore.Page(List.of(), null), "", 6, 7, 8, SlotRange.ALL),
+                new ScanReply.Page(new ReplicaStore.Page(List.of(), null, 4, 5), "", 6, 7, 8, SlotRange.ALL),
                 new ChangesReply.Page(new ChangeLog.Changes(List.of(changed), 5), 6, 7, 8, new SlotRange(64, 127)),
                 new ChangesReply.RetainedRange(0, 2, SlotRange.ALL),
                 new CountReply.Counted(new ReplicaStore.Estimate(1, 2, 4, 5, true), 3))) {

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.protobuf.ByteString;
 import io.aitta.client.transport.Credentials;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
@@ -62,7 +63,7 @@ public final class AittaClient implements AutoCloseable {
     private final Router router;
     private final RetryingInvoker calls;
     private final Sessions sessions = new Sessions();
-    private final Locks locks;
+    private final Holdings holdings;
     private final Duration deadline;
     private final Duration commandDeadline;
 
@@ -85,7 +86,7 @@ public final class AittaClient implements AutoCloseable {
                 builder.metrics,
                 builder.maxPendingCalls,
                 () -> watchTopology(Runnable::run, topology -> {}));
-        locks = new Locks(calls, timer);
+        holdings = new Holdings(calls, timer);
         deadline = builder.deadline;
         commandDeadline = builder.commandDeadline;
     }
@@ -103,11 +104,12 @@ public final class AittaClient implements AutoCloseable {
                 name,
                 calls,
                 sessions,
-                locks,
+                holdings,
                 deadline,
                 commandDeadline,
                 Consistency.TABLE_DEFAULT,
-                Acknowledgement.QUORUM));
+                Acknowledgement.QUORUM,
+                ByteString.EMPTY));
     }
 
     /**
@@ -160,13 +162,14 @@ public final class AittaClient implements AutoCloseable {
     }
 
     /**
-     * Releases the client's locks, and cancels all calls and watches; calls in flight fail. A lease that is still held is
-     * first reported as {@linkplain Lease#lost lost}. Waits only if there are locks to release, and for at most 3 s.
+     * Releases the client's locks, revokes its {@link KeyLease}s, and cancels all calls and watches; calls in flight fail.
+     * A lease that is still held is first reported as {@linkplain Lease#lost lost}. Waits only if there are locks or
+     * leases, and for at most 3 s.
      * Idempotent.
      */
     @Override
     public void close() {
-        locks.close();
+        holdings.close();
         calls.close();
         transport.close();
         timer.shutdown();
@@ -344,7 +347,7 @@ public final class AittaClient implements AutoCloseable {
 
         /**
          * Sets the limit on calls that are queued, in flight or waiting for a retry. Further calls fail at once with
-         * {@link AittaException.Rejected} and the reason OVERLOADED. Watches and locks do not count.
+         * {@link AittaException.Rejected} and the reason OVERLOADED. Watches, locks and renewals do not count.
          *
          * @throws IllegalArgumentException if it is below 1
          */

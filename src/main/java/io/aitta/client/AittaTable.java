@@ -1,15 +1,14 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import io.aitta.proto.v1.AppendRequest;
-import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteResponse;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExpireRequest;
 import io.aitta.proto.v1.FlushRequest;
-import io.aitta.proto.v1.GetRequest;
+import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.IncrementRequest;
 import io.aitta.proto.v1.KeyValue;
 import io.aitta.proto.v1.KvGrpc;
@@ -21,13 +20,13 @@ import io.aitta.proto.v1.PersistRequest;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetResponse;
-import io.aitta.proto.v1.TimeToLiveRequest;
+import io.aitta.proto.v1.TakeSnapshotRequest;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes the keys of one table. Immutable, thread-safe and cheap to create.
@@ -37,9 +36,10 @@ import java.util.stream.Stream;
  *
  * <p>Every call returns an {@link AittaFuture} immediately; {@link AittaFuture#await} waits for the result. A write is
  * acknowledged when a majority of the replicas has fsynced it. It is applied once, even if it had to be sent several
- * times. {@link Acknowledgement#FAST} gives weaker guarantees.
+ * times. {@link Acknowledgement#FAST} gives weaker guarantees. Only {@link #snapshot}, {@link #lease} and
+ * {@link #transact} block.
  */
-public final class AittaTable {
+public final class AittaTable extends TableReader {
     private static final MultiWriteCall.Outcomes<MultiSetResponse, WriteOutcome> WRITE_OUTCOMES =
             new MultiWriteCall.Outcomes<>(
                     reply ->
@@ -54,14 +54,8 @@ public final class AittaTable {
                     outcome -> outcome instanceof DeleteOutcome.Failed failed ? failed.error() : null,
                     DeleteOutcome.Failed::new);
 
-    private final TableScope scope;
-
     AittaTable(TableScope scope) {
-        this.scope = scope;
-    }
-
-    public String name() {
-        return scope.table();
+        super(scope);
     }
 
     /** Returns a view of this table with the given per-call deadline, which must be positive. */
@@ -80,16 +74,21 @@ public final class AittaTable {
     }
 
     /** Returns a view of this table with text keys, and with values that this codec converts. */
+    @Override
     public <V> TypedTable<String, V> typed(Codec<V> values) {
         return typed(Codec.string(), values);
     }
 
     /** Returns a view of this table with keys and values that these codecs convert. */
+    @Override
     public <K, V> TypedTable<K, V> typed(Codec<K> keys, Codec<V> values) {
         return new TypedTable<>(this, keys, values);
     }
 
-    /** Watches all changes from now on. The feed may start with slightly older changes. Close it after use. */
+    /**
+     * Watches all changes from now on. Unless it begins {@linkplain WatchTarget#withListing with a listing}, the feed may
+     * start with slightly older changes. Close it after use.
+     */
     public ChangeFeed watch(WatchTarget target) {
         return watch(target, ByteString.EMPTY);
     }
@@ -113,27 +112,93 @@ public final class AittaTable {
         return new Election(scope, utf8(name), mutex(name));
     }
 
+    // ---- snapshots
+
+    /** Takes a snapshot of the whole table, with a lifetime of five minutes. See {@link #snapshot(KeyRange, Duration)}. */
+    public Snapshot snapshot() {
+        return snapshot(KeyRange.all(), Snapshot.DEFAULT_LIFETIME);
+    }
+
+    /**
+     * Takes a snapshot, and waits for it. Close it after use.
+     *
+     * @param range the keys that will be read. A snapshot within one hash tag involves only that tag's partition, and
+     *     has no other keys. Any other has the whole table
+     * @param lifetime after this time the nodes close the snapshot; at most one hour
+     * @throws AittaException with TOO_MANY_SNAPSHOTS if too many are open
+     * @throws IllegalArgumentException if the lifetime is not positive
+     */
+    public Snapshot snapshot(KeyRange range, Duration lifetime) {
+        var request = TakeSnapshotRequest.newBuilder()
+                .setRange(range.toProto())
+                .setLifetimeMillis(Millis.of("a lifetime", lifetime));
+        return scope.begin(KvGrpc.getTakeSnapshotMethod(), range, request, reply -> new Snapshot(scope, reply))
+                .await();
+    }
+
+    /**
+     * Returns a view that reads at the snapshot with this {@linkplain Snapshot#id id}, which any client may have taken.
+     *
+     * @throws IllegalArgumentException if the id is empty, which a node would read as no snapshot
+     */
+    public TableReader atSnapshot(ByteString id) {
+        if (id.isEmpty()) {
+            throw new IllegalArgumentException("the id of a snapshot cannot be empty");
+        }
+        return new TableReader(scope.at(id));
+    }
+
+    /** Closes the snapshot with this {@linkplain Snapshot#id id}. Succeeds if it is gone already. */
+    public AittaFuture<Void> closeSnapshot(ByteString id) {
+        return scope.begin(Snapshot.closing(name(), id));
+    }
+
+    // ---- leases
+
+    /**
+     * Takes a lease, and keeps it alive in the background until it is closed or lost.
+     *
+     * @param duration for how long the keys outlive a crashed holder: from one second to one day. With less than about
+     *     5 s, a failover can cost a healthy holder its lease
+     * @throws AittaException with BAD_LEASE if the duration is outside of these bounds
+     * @throws IllegalArgumentException if it is not positive
+     */
+    public KeyLease lease(Duration duration) {
+        long sentNanos = LeaseClock.SYSTEM.nanos();
+        return new KeyLease(scope, grantLease(duration).await(), Millis.of("a lease", duration), sentNanos);
+    }
+
+    /**
+     * Creates a lease that the client neither renews nor revokes by itself. Most programs use {@link #lease} instead.
+     *
+     * @return the id of the lease
+     */
+    public AittaFuture<String> grantLease(Duration duration) {
+        var request = GrantLeaseRequest.newBuilder().setTable(name()).setLeaseMillis(Millis.of("a lease", duration));
+        // A lease whose id has reached no client has no keys, and just ends.
+        return scope.begin(new RetryableCall.Single<>(
+                KvGrpc.getGrantLeaseMethod(),
+                IdempotencyLevel.NO_SIDE_EFFECTS,
+                new Router.Place(name(), new byte[0]),
+                request,
+                reply -> reply.getLease()));
+    }
+
+    /**
+     * Extends the lease with this id once.
+     *
+     * @return false if the lease has ended
+     */
+    public AittaFuture<Boolean> keepAlive(String lease) {
+        return scope.begin(new Holdings.Granted(name(), lease).renewal());
+    }
+
+    /** Ends the lease with this id, and deletes its keys. Succeeds if it has ended already. */
+    public AittaFuture<Void> revokeLease(String lease) {
+        return scope.begin(new Holdings.Granted(name(), lease).release());
+    }
+
     // ---- one key
-
-    /** Reads the value of a key. The result is empty if there is none. */
-    public AittaFuture<Optional<VersionedValue>> get(ByteString key) {
-        return scope.begin(KvGrpc.getGetMethod(), key, GetRequest.newBuilder().setKey(key), Results::found);
-    }
-
-    /** Checks whether a key exists. */
-    public AittaFuture<Boolean> exists(ByteString key) {
-        return scope.begin(
-                KvGrpc.getExistsMethod(), key, ExistsRequest.newBuilder().setKey(key), reply -> reply.getFound());
-    }
-
-    /** Returns the time until a key expires. The result is empty if the key has no value. */
-    public AittaFuture<Optional<TimeToLive>> timeToLive(ByteString key) {
-        return scope.begin(
-                KvGrpc.getTimeToLiveMethod(),
-                key,
-                TimeToLiveRequest.newBuilder().setKey(key),
-                Results::timeToLive);
-    }
 
     /**
      * Stores a value, with the table's default time to live.
@@ -255,15 +320,6 @@ public final class AittaTable {
     // ---- many keys
 
     /**
-     * Reads multiple keys across partitions. The call as a whole fails only if there is no outcome for any key.
-     *
-     * @return an outcome for each key, in the same order
-     */
-    public AittaFuture<List<ReadOutcome>> multiGet(List<ByteString> keys) {
-        return keys.isEmpty() ? AittaFuture.completed(List.of()) : scope.begin(new MultiGetCall(scope, keys));
-    }
-
-    /**
      * Writes multiple entries across partitions, with the table's default time to live. Each entry is atomic, but the
      * batch is not. The call as a whole fails only if there is no outcome for any entry. If a key occurs twice, only
      * its last entry is written.
@@ -288,6 +344,19 @@ public final class AittaTable {
     /** Writes multiple entries like {@link #multiSet(List)}, but they never expire, whatever the table's default is. */
     public AittaFuture<List<WriteOutcome>> multiSetNeverExpiring(List<Map.Entry<ByteString, ByteString>> entries) {
         return setAll(entries, KeyValue.newBuilder().setTimeToLiveMillis(0));
+    }
+
+    /**
+     * Writes multiple entries like {@link #multiSet(List)}, with the time to live and the lease of these options.
+     *
+     * @throws IllegalArgumentException if the options have a condition, or ask for the previous value
+     */
+    public AittaFuture<List<WriteOutcome>> multiSet(
+            List<Map.Entry<ByteString, ByteString>> entries, SetOptions options) {
+        var set = options.unconditional();
+        var message = KeyValue.newBuilder().setLease(set.getLease());
+        return setAll(
+                entries, set.hasTimeToLiveMillis() ? message.setTimeToLiveMillis(set.getTimeToLiveMillis()) : message);
     }
 
     /** @param message a builder that is reused for each entry */
@@ -339,6 +408,36 @@ public final class AittaTable {
                 reply -> Results.transaction(request, reply));
     }
 
+    /**
+     * Runs a function as a strictly serializable transaction, on the calling thread. The function reads and writes
+     * through its {@link TransactionContext}. Its writes are committed if nothing that it has read has changed, and
+     * otherwise it runs again, after a backoff. So it should have no other effects.
+     *
+     * <pre>{@code
+     * boolean isRemoved = table.transact(tx -> {
+     *     if (!tx.isEmpty(KeyRange.ofPrefix("{home}/ann/"))) {
+     *         return false;
+     *     }
+     *     tx.delete("{home}/ann");
+     *     return true;
+     * });
+     * }</pre>
+     *
+     * <p>The writes are applied at most once, and once if this method returns. Reads are always strong, and the commit is
+     * never {@link Acknowledgement#FAST}. No attempt begins after the deadline, and none may read for longer than the
+     * deadline. A function that only reads needs the right to write too; a {@link Snapshot} does not.
+     *
+     * @return the result of the attempt that has committed
+     * @throws E what the function has thrown, if its reads were still valid. Nothing was written
+     * @throws AittaException with TRANSACTION_CONFLICT if every attempt had a conflict. After
+     *     {@link AittaException.OutcomeUnknown}, the last attempt may have committed
+     */
+    public <T extends @Nullable Object, E extends Exception> T transact(
+            TransactionFunction<TransactionContext, T, E> function) throws E {
+        var table = withConsistency(Consistency.STRONG).withAcknowledgement(Acknowledgement.QUORUM);
+        return Transactor.run(table, function);
+    }
+
     // ---- Redis commands
 
     /**
@@ -369,25 +468,6 @@ public final class AittaTable {
     // ---- ranges
 
     /**
-     * Reads the keys of a range. Each partition is read from a snapshot, and the next partition from a later one. Keys
-     * that exist during the whole scan appear exactly once, in no particular order unless it is
-     * {@linkplain ScanOptions#ordered ordered}. Close the scan after use.
-     */
-    public Scan scan(KeyRange range, ScanOptions options) {
-        return new Scan(this, range, options, scope.calls().callbacks());
-    }
-
-    /**
-     * Reads one page of a scan.
-     *
-     * @param cursor the cursor from the previous page of the same range; empty to start from the beginning
-     */
-    public AittaFuture<ScanPage> scanPage(KeyRange range, ScanOptions options, ByteString cursor) {
-        var request = options.request().setRange(range.toProto()).setCursor(cursor);
-        return scope.begin(KvGrpc.getScanPageMethod(), range, request, Results::page);
-    }
-
-    /**
      * Removes all keys of a range. This is atomic within each partition, but not across partitions. Rejected with
      * BAD_RANGE for the whole table; use {@link #flush} for that.
      *
@@ -414,49 +494,7 @@ public final class AittaTable {
         return scope.withAcknowledgement(Acknowledgement.QUORUM);
     }
 
-    /**
-     * Estimates how many keys a range has, and their size. If the range selects a hash tag that is not part of its
-     * prefix, the keys are counted one by one, and the result is exact.
-     */
-    public AittaFuture<KeyCount> count(KeyRange range) {
-        return scope.begin(
-                KvGrpc.getCountMethod(),
-                range,
-                CountRequest.newBuilder().setRange(range.toProto()),
-                reply -> new KeyCount(reply.getKeys(), reply.getBytes(), reply.getExact()));
-    }
-
     // ---- with text or arrays
-
-    /** See {@link #get(ByteString)}. */
-    public AittaFuture<Optional<VersionedValue>> get(String key) {
-        return get(utf8(key));
-    }
-
-    /** See {@link #get(ByteString)}. */
-    public AittaFuture<Optional<VersionedValue>> get(byte[] key) {
-        return get(bytes(key));
-    }
-
-    /** See {@link #exists(ByteString)}. */
-    public AittaFuture<Boolean> exists(String key) {
-        return exists(utf8(key));
-    }
-
-    /** See {@link #exists(ByteString)}. */
-    public AittaFuture<Boolean> exists(byte[] key) {
-        return exists(bytes(key));
-    }
-
-    /** See {@link #timeToLive(ByteString)}. */
-    public AittaFuture<Optional<TimeToLive>> timeToLive(String key) {
-        return timeToLive(utf8(key));
-    }
-
-    /** See {@link #timeToLive(ByteString)}. */
-    public AittaFuture<Optional<TimeToLive>> timeToLive(byte[] key) {
-        return timeToLive(bytes(key));
-    }
 
     /** See {@link #set(ByteString, ByteString)}. */
     public AittaFuture<Long> set(String key, String value) {
@@ -553,11 +591,6 @@ public final class AittaTable {
         return persist(bytes(key));
     }
 
-    /** See {@link #multiGet(List)}. */
-    public AittaFuture<List<ReadOutcome>> multiGet(String... keys) {
-        return multiGet(Stream.of(keys).map(AittaTable::utf8).toList());
-    }
-
     /** See {@link #multiSet(List)}. */
     public AittaFuture<List<WriteOutcome>> multiSet(Map<String, String> entries) {
         return multiSet(entries.entrySet().stream()
@@ -568,13 +601,5 @@ public final class AittaTable {
     /** See {@link #multiDelete(List)}. */
     public AittaFuture<List<DeleteOutcome>> multiDelete(String... keys) {
         return multiDelete(Stream.of(keys).map(AittaTable::utf8).toList());
-    }
-
-    private static ByteString utf8(String text) {
-        return Utf8.encode(text);
-    }
-
-    private static ByteString bytes(byte[] bytes) {
-        return ByteString.copyFrom(bytes);
     }
 }

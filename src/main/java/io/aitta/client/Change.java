@@ -16,14 +16,14 @@ import java.util.Optional;
  * A change of a key, or of a range of keys.
  *
  * @param key the key; with {@link Kind#RANGE_DELETED} the first key of the range
- * @param value the new value with {@link Kind#SET}, else empty
+ * @param value the new value with {@link Kind#SET}; with {@link Kind#LISTED} as in a {@link ScanEntry}; else empty
  * @param version the version of this change
- * @param expiresAt when the key expires, by the servers' clocks, with {@link Kind#SET} and {@link Kind#EXPIRY_CHANGED};
- *     empty if it never expires
+ * @param expiresAt when the key expires, by the servers' clocks, with {@link Kind#SET}, {@link Kind#LISTED} and
+ *     {@link Kind#EXPIRY_CHANGED}; empty if it never expires
  * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty if the range has no end
  * @param slots with {@link Kind#RANGE_DELETED} the slots in which the range was removed, else the key's own. Each
  *     partition reports a range removal separately, for its own slots: see {@link #affects}
- * @param type with {@link Kind#FIELDS_CHANGED} the type of the collection
+ * @param type with {@link Kind#FIELDS_CHANGED} the type of the collection; with {@link Kind#LISTED} that of the value
  * @param command with {@link Kind#FIELDS_CHANGED} and {@link Kind#PATCHED} the name of the Redis keyspace event, such
  *     as {@code lpush}
  * @param fields with {@link Kind#FIELDS_CHANGED} the changed elements: see {@link Event#getFieldsList}
@@ -32,6 +32,10 @@ import java.util.Optional;
  * @param timestamp the time of the change, by the clock of the partition's primary
  * @param partition the partition of the key (zero-based)
  * @param index the log index of the change in its partition
+ * @param previous if the table has the option {@code previous_values}, the string that a {@link Kind#SET}, {@link
+ *     Kind#DELETE} or {@link Kind#EXPIRED} has replaced or removed, without its time to live; empty if there was none
+ * @param continues whether the next change belongs to the same transaction, script or command. The changes up to and
+ *     including the next one without this flag are all that it has changed among the watched keys of this partition
  */
 public record Change(
         Kind kind,
@@ -48,7 +52,9 @@ public record Change(
         List<Patch> patches,
         Instant timestamp,
         int partition,
-        long index) {
+        long index,
+        Optional<VersionedValue> previous,
+        boolean continues) {
     public enum Kind {
         /** The key has a new value. */
         SET,
@@ -68,6 +74,13 @@ public record Change(
          * the version that was read.
          */
         PATCHED,
+        /**
+         * The key existed when a watch {@linkplain WatchTarget#withListing with a listing} began. The timestamp, the
+         * partition and the index have no meaning.
+         */
+        LISTED,
+        /** All keys have been listed. No other component has a meaning. */
+        END_OF_LISTING,
         /** A kind that this release of the client does not know. */
         OTHER
     }
@@ -129,7 +142,9 @@ public record Change(
                 event.getPatchesList(),
                 Instant.ofEpochMilli(event.getTimestampMillis()),
                 event.getPartition(),
-                event.getIndex());
+                event.getIndex(),
+                Results.previous(event.hasPrevious(), event.getPrevious()),
+                event.getContinues());
     }
 
     private static Kind kind(Event.Kind kind) {
@@ -141,7 +156,9 @@ public record Change(
             case KIND_RANGE_DELETED -> Kind.RANGE_DELETED;
             case KIND_FIELDS_CHANGED -> Kind.FIELDS_CHANGED;
             case KIND_PATCHED -> Kind.PATCHED;
-            case KIND_LISTED, KIND_END_OF_LISTING, KIND_UNSPECIFIED, UNRECOGNIZED -> Kind.OTHER;
+            case KIND_LISTED -> Kind.LISTED;
+            case KIND_END_OF_LISTING -> Kind.END_OF_LISTING;
+            case KIND_UNSPECIFIED, UNRECOGNIZED -> Kind.OTHER;
         };
     }
 }

@@ -51,7 +51,7 @@ public final class Election {
     public AittaFuture<Optional<String>> leader() {
         var leader = new CompletableFuture<Optional<String>>();
         var observer = new Observer(leader, Runnable::run, leader::complete);
-        var timeout = scope.locks().schedule(observer::timeOut, RetryingInvoker.nanos(scope.deadline()));
+        var timeout = scope.holdings().schedule(observer::timeOut, RetryingInvoker.nanos(scope.deadline()));
         leader.whenComplete((found, failure) -> timeout.cancel(false));
         observer.start();
         return AittaFuture.of(leader, scope.calls().callbacks());
@@ -81,7 +81,7 @@ public final class Election {
         /** The response that the listener got last; null before the first. */
         private volatile @Nullable ObserveResponse reported;
 
-        private volatile AittaException lastFailure = Locks.noResponse();
+        private volatile AittaException lastFailure = Holdings.noResponse();
 
         Observer(CompletableFuture<?> end, Executor executor, Consumer<Optional<String>> listener) {
             this.end = end;
@@ -132,7 +132,7 @@ public final class Election {
 
         @Override
         public Duration maxSilence(boolean isFirst) {
-            return Locks.maxSilence(isFirst, scope.deadline());
+            return Holdings.maxSilence(isFirst, scope.deadline());
         }
 
         @Override
@@ -146,7 +146,7 @@ public final class Election {
 
         @Override
         public void closed() {
-            fail(Locks.clientClosed());
+            fail(Holdings.clientClosed());
         }
 
         private void fail(AittaException why) {

@@ -1,6 +1,9 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import java.util.Comparator;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,11 +12,13 @@ import org.jspecify.annotations.Nullable;
  * is set or replaced.
  */
 public final class KeyRange {
+    static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
+
     private static final KeyRange ALL = new KeyRange(io.aitta.proto.v1.KeyRange.getDefaultInstance());
 
     private final io.aitta.proto.v1.KeyRange range;
 
-    private KeyRange(io.aitta.proto.v1.KeyRange range) {
+    KeyRange(io.aitta.proto.v1.KeyRange range) {
         this.range = range;
     }
 
@@ -81,6 +86,47 @@ public final class KeyRange {
 
     io.aitta.proto.v1.KeyRange toProto() {
         return range;
+    }
+
+    boolean contains(ByteString key) {
+        return key.startsWith(range.getPrefix())
+                && ORDER.compare(range.getStart(), key) <= 0
+                && (range.getEnd().isEmpty() || ORDER.compare(key, range.getEnd()) < 0)
+                && (range.getTag().isEmpty()
+                        || KeyHash.tagOf(key.toByteArray())
+                                .map(ByteString::copyFrom)
+                                .equals(Optional.of(range.getTag())));
+    }
+
+    /** The least key that the prefix and the bounds allow. */
+    ByteString lowerBound() {
+        return ORDER.compare(range.getStart(), range.getPrefix()) > 0 ? range.getStart() : range.getPrefix();
+    }
+
+    /** The first key after those that the prefix and the bounds allow; empty if there is none. */
+    ByteString upperBound() {
+        byte[] prefix = range.getPrefix().toByteArray();
+        int length = prefix.length;
+        while (length > 0 && prefix[length - 1] == (byte) 0xff) {
+            length--;
+        }
+        if (length == 0) {
+            return range.getEnd();
+        }
+        prefix[length - 1]++;
+        ByteString afterPrefix = ByteString.copyFrom(prefix, 0, length);
+        return range.getEnd().isEmpty() || ORDER.compare(afterPrefix, range.getEnd()) < 0
+                ? afterPrefix
+                : range.getEnd();
+    }
+
+    /** True only if this range has every key of the other. */
+    boolean encloses(KeyRange other) {
+        ByteString end = upperBound();
+        ByteString otherEnd = other.upperBound();
+        return (range.getTag().isEmpty() || range.getTag().equals(other.range.getTag()))
+                && ORDER.compare(lowerBound(), other.lowerBound()) <= 0
+                && (end.isEmpty() || !otherEnd.isEmpty() && ORDER.compare(otherEnd, end) <= 0);
     }
 
     /** The routing key. If the range lies within one partition, this key maps to that partition. */

@@ -36,7 +36,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     private static final int MAX_CONFIRMATIONS = 2;
 
     private final TableScope scope;
-    private final Locks.Claimed claim;
+    private final Holdings.Claimed claim;
     private final long startNanos = LeaseClock.SYSTEM.nanos();
     private final long endNanos;
     private final ResumableStream<AcquireRequest, AcquireResponse> stream;
@@ -46,7 +46,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     /** Completes with the first response or the outcome, whichever comes first. */
     private final CompletableFuture<Void> responded = new CompletableFuture<>();
 
-    private volatile AittaException lastFailure = Locks.noResponse();
+    private volatile AittaException lastFailure = Holdings.noResponse();
 
     /** Null until the claim is given up. */
     @GuardedBy("this")
@@ -55,7 +55,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     /** @param endNanos the {@link System#nanoTime} until which to wait */
     LockWait(TableScope scope, ByteString key, Claim claim, long endNanos) {
         this.scope = scope;
-        this.claim = new Locks.Claimed(scope.table(), key, claim);
+        this.claim = new Holdings.Claimed(scope.table(), key, claim);
         this.endNanos = endNanos;
         stream = scope.calls()
                 .follow(
@@ -83,7 +83,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
      * @return empty if the time is up, or if the lock was granted and lost again
      */
     Optional<Lease> await(boolean isPatient) throws InterruptedException {
-        scope.locks().track(claim, this::abortForClose);
+        scope.holdings().track(claim, this::abortForClose);
         boolean needsRelease = true;
         try {
             stream.request(1);
@@ -99,7 +99,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
             Optional<AcquireResponse> grant = outcome.join();
             if (grant.isEmpty()) {
                 needsRelease = false;
-                scope.locks().forget(claim);
+                scope.holdings().forget(claim);
                 return Optional.empty();
             }
             Optional<Lease> lease = confirm(grant.get());
@@ -109,7 +109,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
             throw AittaException.of(e).withCurrentStack();
         } finally {
             if (needsRelease) {
-                Locks.settled(abort(), Locks.COURTESY_WAIT).join();
+                Holdings.settled(abort(), Holdings.COURTESY_WAIT).join();
             }
         }
     }
@@ -147,12 +147,14 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
             }
             token = renewal.getToken();
         }
-        return Optional.of(new Lease(scope, claim, token, grant.getIfHeld(), sentNanos).keepAlive());
+        return Optional.of(new Lease(scope, claim, token, grant.getIfHeld(), sentNanos));
     }
 
     private RenewResponse renew() throws InterruptedException, ExecutionException {
         try {
-            return scope.locks().renew(claim, scope.deadline()).get();
+            return scope.calls()
+                    .beginInternal(claim.renewal(response -> response), scope.deadline())
+                    .get();
         } catch (ExecutionException e) {
             if (AittaException.of(e).retryAfter().isEmpty() || endNanos - System.nanoTime() <= 0) {
                 throw e;
@@ -173,9 +175,9 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
      */
     private synchronized CompletableFuture<?> abort() {
         if (released == null) {
-            released = Locks.settled(responded, Locks.COURTESY_WAIT).thenCompose(_ -> {
+            released = Holdings.settled(responded, Holdings.COURTESY_WAIT).thenCompose(_ -> {
                 stream.close();
-                return scope.locks().release(claim, scope.deadline());
+                return scope.holdings().release(claim, scope.deadline());
             });
         }
         return released;
@@ -202,7 +204,7 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
 
     @Override
     public Duration maxSilence(boolean isFirst) {
-        return Locks.maxSilence(isFirst, scope.deadline()).plus(allowedDelay());
+        return Holdings.maxSilence(isFirst, scope.deadline()).plus(allowedDelay());
     }
 
     private Duration allowedDelay() {
@@ -220,6 +222,6 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
 
     @Override
     public void closed() {
-        outcome.completeExceptionally(Locks.clientClosed());
+        outcome.completeExceptionally(Holdings.clientClosed());
     }
 }

@@ -56,6 +56,26 @@ public final class Operation {
         return set(utf8(key), utf8(value), timeToLive);
     }
 
+    /**
+     * Stores a value with the time to live and the lease of these options.
+     *
+     * @throws IllegalArgumentException if the options have a condition, or ask for the previous value
+     */
+    public static Operation set(ByteString key, ByteString value, SetOptions options) {
+        var request = options.unconditional();
+        return new Operation(key, builder -> {
+            var set = builder.getSetBuilder().setKey(key).setValue(value).setLease(request.getLease());
+            if (request.hasTimeToLiveMillis()) {
+                set.setTimeToLiveMillis(request.getTimeToLiveMillis());
+            }
+        });
+    }
+
+    /** See {@link #set(ByteString, ByteString, SetOptions)}. */
+    public static Operation set(String key, String value, SetOptions options) {
+        return set(utf8(key), utf8(value), options);
+    }
+
     /** Stores a value that never expires, whatever the table's default is. */
     public static Operation setNeverExpiring(ByteString key, ByteString value) {
         return new Operation(
@@ -116,6 +136,30 @@ public final class Operation {
         return persist(utf8(key));
     }
 
+    /**
+     * Reads the keys of a range, in the order of their bytes.
+     *
+     * @throws IllegalArgumentException if the options have a page size, or are relaxed or with a condition
+     */
+    public static Operation scan(KeyRange range, ScanOptions options) {
+        return new Operation(
+                range.routingKey(),
+                builder -> builder.setScan(options.operation().setRange(range.toProto())));
+    }
+
+    /** Counts the keys of a range exactly. */
+    public static Operation count(KeyRange range) {
+        return new Operation(
+                range.routingKey(), builder -> builder.getCountBuilder().setRange(range.toProto()));
+    }
+
+    /** Removes all keys of a range, which must not be the whole table. */
+    public static Operation deleteRange(KeyRange range) {
+        return new Operation(
+                range.routingKey(), builder -> builder.getDeleteRangeBuilder().setRange(range.toProto()));
+    }
+
+    /** The key by which the operation is routed. */
     ByteString key() {
         return key;
     }

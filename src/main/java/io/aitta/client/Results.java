@@ -17,6 +17,7 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 
 /** Converts response messages to results for callers. */
@@ -70,14 +71,20 @@ final class Results {
     }
 
     static ScanPage page(ScanResponse reply) {
-        var entries = reply.getEntriesList().stream()
+        return new ScanPage(
+                entries(reply.getEntriesList()),
+                reply.getCursor(),
+                reply.hasUnchanged() ? Optional.of(reply.getUnchanged()) : Optional.empty());
+    }
+
+    private static List<ScanEntry> entries(List<io.aitta.proto.v1.ScanEntry> entries) {
+        return entries.stream()
                 .map(entry -> new ScanEntry(
                         entry.getKey(),
                         value(entry.getValue(), entry.getVersion(), entry.getRemainingMillis()),
                         entry.getType(),
                         entry.getFields()))
                 .toList();
-        return new ScanPage(entries, reply.getCursor());
     }
 
     /** @param request the transaction that was sent: its operations determine the result types */
@@ -104,17 +111,20 @@ final class Results {
             case INCREMENT -> new Step.Incremented(result.getVersion(), result.getNumber());
             case EXPIRE -> new Step.Expired(result.getExisted(), result.getVersion());
             case PERSIST -> new Step.Persisted(result.getExisted(), result.getVersion());
-            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> throw new IllegalStateException("an operation without a kind");
+            case SCAN -> new Step.Scanned(entries(result.getEntriesList()), result.getHasMore());
+            case COUNT -> new Step.Counted(result.getCount());
+            case DELETE_RANGE -> new Step.RangeDeleted();
+            case KIND_NOT_SET -> throw new IllegalStateException("an operation without a kind");
         };
     }
 
-    private static Optional<VersionedValue> previous(boolean present, PreviousValue previous) {
+    static Optional<VersionedValue> previous(boolean present, PreviousValue previous) {
         return present
                 ? Optional.of(value(previous.getValue(), previous.getVersion(), previous.getRemainingMillis()))
                 : Optional.empty();
     }
 
-    private static VersionedValue value(ByteString bytes, long version, long remainingMillis) {
+    static VersionedValue value(ByteString bytes, long version, long remainingMillis) {
         return new VersionedValue(bytes, version, remaining(remainingMillis));
     }
 

@@ -39,8 +39,11 @@ abstract class RetryableCall<Q, R, T> {
     /** Whether this is a write with {@link Acknowledgement#FAST}. */
     final boolean isFast;
 
-    /** The consistency of a read; null for other calls. */
+    /** The consistency of a read; null for a read at a snapshot, and for other calls. */
     final @Nullable Consistency consistency;
+
+    /** The snapshot of a read; empty if it has none. */
+    final ByteString snapshot;
 
     /** The fields common to all key operations; null for other calls. */
     private final @Nullable KvMethod fields;
@@ -64,6 +67,7 @@ abstract class RetryableCall<Q, R, T> {
         this.isFast = false;
 
         this.consistency = null;
+        this.snapshot = ByteString.EMPTY;
         this.fields = null;
         this.request = request;
     }
@@ -81,8 +85,15 @@ abstract class RetryableCall<Q, R, T> {
         fields.table().set(request, scope.table());
 
         this.place = new Place(scope.table(), key.toByteArray());
-        this.isFast = fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
-        if (fields.consistency() == null) {
+        this.snapshot = scope.snapshot();
+        // A snapshot whose id has reached no client just expires, so taking one counts as a read.
+        boolean needsNoLevel = !snapshot.isEmpty() || method == KvGrpc.getTakeSnapshotMethod();
+        this.isFast = !needsNoLevel && fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
+        if (needsNoLevel) {
+            this.idempotency = IdempotencyLevel.NO_SIDE_EFFECTS;
+            this.ticket = null;
+            this.consistency = null;
+        } else if (fields.consistency() == null) {
             // Nodes deduplicate retried writes by sequence number. A FAST write has no write session, because it is
             // acknowledged before a node could report that it rejects the session.
             this.idempotency = isFast ? IdempotencyLevel.IDEMPOTENCY_UNKNOWN : IdempotencyLevel.IDEMPOTENT;

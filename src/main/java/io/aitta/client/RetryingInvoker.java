@@ -168,6 +168,11 @@ final class RetryingInvoker {
         closed = true;
     }
 
+    /** The cluster version, which says what all nodes understand; 0 before the first topology has arrived. */
+    int clusterVersion() {
+        return router.clusterVersion();
+    }
+
     /** Adopts a topology if it is newer than the current one. */
     void learn(Topology topology) {
         router.learn(topology);
@@ -212,7 +217,7 @@ final class RetryingInvoker {
     }
 
     private RequestHeader header(RetryableCall<?, ?, ?> call) {
-        var header = RequestHeader.newBuilder().setEpoch(router.epoch());
+        var header = RequestHeader.newBuilder().setEpoch(router.epoch()).setSnapshot(call.snapshot);
         if (call.ticket != null) {
             header.setSession(call.ticket.stamp());
         } else if (call.isFast) {

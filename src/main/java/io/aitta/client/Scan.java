@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * continue in this case.
  */
 public final class Scan implements Iterator<ScanEntry>, Flow.Publisher<ScanEntry>, AutoCloseable {
-    private final AittaTable table;
+    private final TableReader table;
     private final KeyRange range;
     private final ScanOptions options;
     private final Executor callbacks;
@@ -27,7 +27,7 @@ public final class Scan implements Iterator<ScanEntry>, Flow.Publisher<ScanEntry
     /** How many entries may still be fetched; 0 after the last page. */
     private long left;
 
-    Scan(AittaTable table, KeyRange range, ScanOptions options, Executor callbacks) {
+    Scan(TableReader table, KeyRange range, ScanOptions options, Executor callbacks) {
         this.table = table;
         this.range = range;
         this.options = options;
@@ -44,7 +44,7 @@ public final class Scan implements Iterator<ScanEntry>, Flow.Publisher<ScanEntry
     }
 
     private AittaFuture<ScanPage> fetch() {
-        return table.scanPage(range, options.limit(left), cursor);
+        return table.scanPage(range, options.limit(left).endingAtLimit(), cursor);
     }
 
     private void advanceTo(ScanPage fetched) {

@@ -1,6 +1,7 @@
 package io.aitta.client;
 
 import io.aitta.proto.v1.ScanRequest;
+import io.aitta.proto.v1.TransactionOperation;
 
 /** The options of a scan. Immutable: each method returns new options. */
 public final class ScanOptions {
@@ -33,6 +34,31 @@ public final class ScanOptions {
         return new ScanOptions(request.toBuilder().setOrdered(true), limit, pageSize);
     }
 
+    /** Like {@link #ordered}, in descending order. */
+    public ScanOptions reverse() {
+        return new ScanOptions(request.toBuilder().setReverse(true), limit, pageSize);
+    }
+
+    /**
+     * Like {@link #ordered}, and each page comes with the condition that its part of the range is {@linkplain
+     * ScanPage#unchanged unchanged}. {@link AittaTable#transact} uses these conditions by itself.
+     */
+    public ScanOptions withCondition() {
+        return new ScanOptions(request.toBuilder().setWithCondition(true), limit, pageSize);
+    }
+
+    /**
+     * For {@link TableReader#scanPage}: says that no page is wanted after one that has as many entries as the {@link #limit}.
+     * The nodes then keep nothing for the scan, and that page may have no cursor. A {@link Scan} says so by itself.
+     */
+    public ScanOptions endingAtLimit() {
+        return endingAtLimit(true);
+    }
+
+    ScanOptions endingAtLimit(boolean ends) {
+        return new ScanOptions(request.toBuilder().setEndsAtLimit(ends), limit, pageSize);
+    }
+
     /**
      * Lets the scan continue on a newer snapshot if its own is lost: after 30 s without a request for a page, or when a
      * node was lost. Keys that exist during the whole scan still appear exactly once. Without this option, the scan
@@ -62,7 +88,25 @@ public final class ScanOptions {
 
     /** Returns a request builder for one page. The page size is capped at the scan's limit. */
     ScanRequest.Builder request() {
-        return request.toBuilder().setLimit(Math.min(limit, pageSize));
+        return request.toBuilder()
+                .setLimit(Math.min(limit, pageSize))
+                .setEndsAtLimit(request.getEndsAtLimit() && limit <= pageSize);
+    }
+
+    /** @throws IllegalArgumentException if there is an option that only a scan in pages can have */
+    TransactionOperation.Scan.Builder operation() {
+        if (request.getRelaxed() || request.getWithCondition() || pageSize != DEFAULT.pageSize) {
+            throw new IllegalArgumentException(
+                    "a scan in a Transaction has no pages, and takes only the options limit, reverse and keysOnly");
+        }
+        return TransactionOperation.Scan.newBuilder()
+                .setLimit(limit == DEFAULT.limit ? 0 : limit)
+                .setReverse(request.getReverse())
+                .setKeysOnly(request.getKeysOnly());
+    }
+
+    int pageSize() {
+        return pageSize;
     }
 
     long limit() {

@@ -30,6 +30,23 @@ public final class SetOptions {
         return new SetOptions(request().setTimeToLiveMillis(0));
     }
 
+    /** Attaches the key to a lease. The write is rejected with LEASE_NOT_FOUND if the lease has ended. */
+    public SetOptions attachedTo(KeyLease lease) {
+        return attachedTo(lease.id());
+    }
+
+    /**
+     * Like {@link #attachedTo(KeyLease)}, for the lease with this id.
+     *
+     * @throws IllegalArgumentException if it is empty, which a node would read as no lease
+     */
+    public SetOptions attachedTo(String lease) {
+        if (lease.isEmpty()) {
+            throw new IllegalArgumentException("the id of a lease cannot be empty");
+        }
+        return new SetOptions(request().setLease(lease));
+    }
+
     /** Writes only if this condition holds. */
     public SetOptions onlyIf(Condition condition) {
         return new SetOptions(request().setCondition(condition.message()));
@@ -38,6 +55,15 @@ public final class SetOptions {
     /** Includes the previous value in the result. */
     public SetOptions returningPrevious() {
         return new SetOptions(request().setReturnPrevious(true));
+    }
+
+    /** Returns these options for a write in a batch or a transaction. */
+    SetRequest unconditional() {
+        if (request.hasCondition() || request.getReturnPrevious()) {
+            throw new IllegalArgumentException(
+                    "onlyIf and returningPrevious are only for a single set, not for one in a batch or a transaction");
+        }
+        return request;
     }
 
     /** Returns a request builder with these options. */

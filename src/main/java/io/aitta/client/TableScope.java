@@ -8,27 +8,47 @@ import java.time.Duration;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
-/** A table and the settings for calls to it. */
+/**
+ * A table and the settings for calls to it.
+ *
+ * @param snapshot the snapshot at which to read, in place of the consistency; empty for none
+ */
 record TableScope(
         String table,
         RetryingInvoker calls,
         Sessions sessions,
-        Locks locks,
+        Holdings holdings,
         Duration deadline,
         Duration commandDeadline,
         Consistency consistency,
-        Acknowledgement acknowledgement) {
+        Acknowledgement acknowledgement,
+        ByteString snapshot) {
     TableScope withDeadline(Duration other) {
         return new TableScope(
-                table, calls, sessions, locks, AittaClient.checkDeadline(other), other, consistency, acknowledgement);
+                table,
+                calls,
+                sessions,
+                holdings,
+                AittaClient.checkDeadline(other),
+                other,
+                consistency,
+                acknowledgement,
+                snapshot);
     }
 
     TableScope withConsistency(Consistency other) {
-        return new TableScope(table, calls, sessions, locks, deadline, commandDeadline, other, acknowledgement);
+        return new TableScope(
+                table, calls, sessions, holdings, deadline, commandDeadline, other, acknowledgement, snapshot);
     }
 
     TableScope withAcknowledgement(Acknowledgement other) {
-        return new TableScope(table, calls, sessions, locks, deadline, commandDeadline, consistency, other);
+        return new TableScope(
+                table, calls, sessions, holdings, deadline, commandDeadline, consistency, other, snapshot);
+    }
+
+    TableScope at(ByteString other) {
+        return new TableScope(
+                table, calls, sessions, holdings, deadline, commandDeadline, consistency, acknowledgement, other);
     }
 
     /**

@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.RangeCondition;
 import io.aitta.proto.v1.TransactionRequest;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * TransactionResult result = table.transaction(buy).await();
  * long left = result.succeeded() ? result.incremented(1).value() : 0;
  * }</pre>
+ *
+ * <p>The ranges that it checks, scans or counts may have 100,000 keys in total. To compute writes from reads, use
+ * {@link AittaTable#transact}.
  */
 public final class Transaction {
     private final TransactionRequest request;
@@ -63,10 +67,29 @@ public final class Transaction {
             return this;
         }
 
-        Builder when(Compare compare) {
+        /** Adds a condition that a node has returned, such as {@link ScanPage#unchanged}. */
+        public Builder when(Compare compare) {
             request.addCompares(compare);
-            anyKey = compare.getKey();
+            anyKey = compare.hasRangeCondition()
+                    ? new KeyRange(compare.getRangeCondition().getRange()).routingKey()
+                    : compare.getKey();
             return this;
+        }
+
+        /** Adds the condition that a range has no key. */
+        public Builder whenEmpty(KeyRange range) {
+            return when(range, true);
+        }
+
+        /** Adds the condition that a range has a key. */
+        public Builder whenNotEmpty(KeyRange range) {
+            return when(range, false);
+        }
+
+        private Builder when(KeyRange range, boolean isEmpty) {
+            var condition =
+                    RangeCondition.newBuilder().setRange(range.toProto()).setEmpty(isEmpty);
+            return when(Compare.newBuilder().setRangeCondition(condition).build());
         }
 
         /** See {@link #when(ByteString, Condition)}. */

@@ -54,6 +54,19 @@ public record TransactionResult(boolean succeeded, long version, List<Step> step
          * @param version the new version of the key; 0 if it had no value
          */
         record Persisted(boolean existed, long version) implements Step {}
+
+        /**
+         * The result of a scan.
+         *
+         * @param hasMore whether the range has further keys beyond the limit
+         */
+        record Scanned(List<ScanEntry> entries, boolean hasMore) implements Step {}
+
+        /** The result of a count. */
+        record Counted(long keys) implements Step {}
+
+        /** The result of the removal of a range. */
+        record RangeDeleted() implements Step {}
     }
 
     /**
@@ -75,6 +88,16 @@ public record TransactionResult(boolean succeeded, long version, List<Step> step
     /** The result of the increment at this position. Throws the same exceptions as {@link #got}. */
     public Step.Incremented incremented(int position) {
         return step(position, Step.Incremented.class);
+    }
+
+    /** The result of the scan at this position. Throws the same exceptions as {@link #got}. */
+    public Step.Scanned scanned(int position) {
+        return step(position, Step.Scanned.class);
+    }
+
+    /** The number of keys that the count at this position has found. Throws the same exceptions as {@link #got}. */
+    public long counted(int position) {
+        return step(position, Step.Counted.class).keys();
     }
 
     /**

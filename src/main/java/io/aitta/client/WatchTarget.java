@@ -6,19 +6,21 @@ import org.jspecify.annotations.Nullable;
 
 /** The part of a table that is watched. Immutable. */
 public final class WatchTarget {
-    private static final WatchTarget TABLE = new WatchTarget(false, ByteString.EMPTY);
+    private static final WatchTarget TABLE = new WatchTarget(false, ByteString.EMPTY, false);
 
     private final boolean isKey;
     private final ByteString name;
+    private final boolean hasListing;
 
-    private WatchTarget(boolean isKey, ByteString name) {
+    private WatchTarget(boolean isKey, ByteString name, boolean hasListing) {
         this.isKey = isKey;
         this.name = name;
+        this.hasListing = hasListing;
     }
 
     /** One key. */
     public static WatchTarget key(ByteString key) {
-        return new WatchTarget(true, key);
+        return new WatchTarget(true, key, false);
     }
 
     /** One key, as text. */
@@ -31,7 +33,7 @@ public final class WatchTarget {
      * only one partition is watched.
      */
     public static WatchTarget prefix(ByteString prefix) {
-        return new WatchTarget(false, prefix);
+        return new WatchTarget(false, prefix, false);
     }
 
     /** All keys that start with this text. See {@link #prefix(ByteString)}. */
@@ -44,8 +46,22 @@ public final class WatchTarget {
         return TABLE;
     }
 
+    /**
+     * Returns this target for a feed that begins with the keys that exist, in their order: a {@link Change.Kind#LISTED} for
+     * each, and then one {@link Change.Kind#END_OF_LISTING}. These are one state of the table, and the changes that follow
+     * are exactly those after it. A feed that resumes from a token continues its listing, for ten minutes from the
+     * beginning, but begins no new one.
+     */
+    public WatchTarget withListing() {
+        return new WatchTarget(isKey, name, true);
+    }
+
+    boolean hasListing() {
+        return hasListing;
+    }
+
     WatchRequest.Builder request(String table) {
-        var request = WatchRequest.newBuilder().setTable(table);
+        var request = WatchRequest.newBuilder().setTable(table).setList(hasListing);
         return isKey ? request.setKey(name) : request.setPrefix(name);
     }
 

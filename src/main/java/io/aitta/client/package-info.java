@@ -54,6 +54,9 @@
  * }
  * }</pre>
  *
+ * <p>{@link io.aitta.client.AittaTable#transact} runs a function as a transaction, a {@link io.aitta.client.Snapshot}
+ * reads one state of a whole table, and the keys of a {@link io.aitta.client.KeyLease} vanish with their process.
+ *
  * <p>One call can read or write multiple keys across partitions. Each key has its own outcome:
  *
  * <pre>{@code
@@ -87,7 +90,8 @@
  * }</pre>
  *
  * <p>Inside, {@code Router} chooses the node for a request, {@code RetryingInvoker} decides whether it may be retried,
- * {@code LockWait} how long to wait for a lock, and {@code Lease} when a lock is lost. Only {@code Callbacks} runs the
- * application's listeners. Jackson and Micrometer are optional, so only one class may use each.
+ * {@code Transactor} whether a function runs again, {@code LockWait} how long to wait for a lock, and {@code Renewals}
+ * when a lease is lost. Only {@code Callbacks} runs the application's listeners. Jackson and Micrometer are optional, so
+ * only one class may use each.
  */
 package io.aitta.client;

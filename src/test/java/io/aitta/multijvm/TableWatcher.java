@@ -90,7 +90,7 @@ final class TableWatcher {
                 yield new Made(before.lastEntry().getValue().value(), change.expiresAt());
             }
             case DELETE, EXPIRED -> new Made(Optional.empty(), Optional.empty());
-            case RANGE_DELETED, FIELDS_CHANGED, PATCHED, OTHER ->
+            case RANGE_DELETED, FIELDS_CHANGED, PATCHED, LISTED, END_OF_LISTING, OTHER ->
                 throw new AssertionError("nobody does this: " + change);
         };
     }

@@ -36,12 +36,12 @@ public record KvMethod(
         return known != null || !isKeyOperation(method) ? known : ALL.computeIfAbsent(method, KvMethod::find);
     }
 
-    /** The key operations are the methods of the Kv service that name a table. GetTime, for example, does not. */
+    /** The key operations are the methods of the Kv service with a header. GetTime, for example, has none. */
     private static boolean isKeyOperation(MethodDescriptor<?, ?> method) {
         return KvGrpc.SERVICE_NAME.equals(method.getServiceName())
                 && prototype(method.getRequestMarshaller())
                                 .getDescriptorForType()
-                                .findFieldByName("table")
+                                .findFieldByName("header")
                         != null;
     }
 

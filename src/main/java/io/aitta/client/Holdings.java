@@ -7,11 +7,16 @@ import com.google.protobuf.Message;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.KeepAliveRequest;
+import io.aitta.proto.v1.KeepAliveResponse;
+import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.ReleaseRequest;
 import io.aitta.proto.v1.RenewRequest;
 import io.aitta.proto.v1.RenewResponse;
+import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.grpc.MethodDescriptor;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -25,79 +30,109 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * The claims for which a client waits or holds a lock, so that closing the client can release them, and the unary calls
- * of the lock service. Futures complete on a client thread. Thread-safe.
+ * The locks and leases that a client holds or waits for, so that closing the client can release them, and the calls that
+ * renew and release them. Futures complete on a client thread. Thread-safe.
  */
-final class Locks {
+final class Holdings {
     /** How long a thread waits for a step whose failure it would not report. The step continues afterwards. */
     static final Duration COURTESY_WAIT = Duration.ofSeconds(1);
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(3);
 
+    /** What the nodes keep for a client for as long as the client renews it. */
+    sealed interface Holding {
+        /** A new call that renews it. The result is false if it has ended. */
+        RetryableCall<?, ?, Boolean> renewal();
+
+        /** A new call that ends it. */
+        RetryableCall<?, ?, Void> release();
+    }
+
     /** A claim on the lock with this key. */
-    record Claimed(String table, ByteString key, Claim claim) {
+    record Claimed(String table, ByteString key, Claim claim) implements Holding {
         Router.Place place() {
             return new Router.Place(table, key.toByteArray());
+        }
+
+        @Override
+        public RetryableCall<?, ?, Boolean> renewal() {
+            return renewal(RenewResponse::getHeld);
+        }
+
+        <T> RetryableCall<?, ?, T> renewal(Function<RenewResponse, T> result) {
+            var request = RenewRequest.newBuilder().setTable(table).setKey(key).setClaim(claim);
+            return call(LockingGrpc.getRenewMethod(), place(), request, result);
+        }
+
+        @Override
+        public RetryableCall<?, ?, Void> release() {
+            var request =
+                    ReleaseRequest.newBuilder().setTable(table).setKey(key).setClaim(claim);
+            return call(LockingGrpc.getReleaseMethod(), place(), request, _ -> null);
+        }
+    }
+
+    /** The lease of keys with this id. */
+    record Granted(String table, String id) implements Holding {
+        private Router.Place place() {
+            return new Router.Place(table, id.getBytes(StandardCharsets.UTF_8));
+        }
+
+        @Override
+        public RetryableCall<?, ?, Boolean> renewal() {
+            var request = KeepAliveRequest.newBuilder().setTable(table).setLease(id);
+            return call(KvGrpc.getKeepAliveMethod(), place(), request, KeepAliveResponse::getAlive);
+        }
+
+        @Override
+        public RetryableCall<?, ?, Void> release() {
+            var request = RevokeLeaseRequest.newBuilder().setTable(table).setLease(id);
+            return call(KvGrpc.getRevokeLeaseMethod(), place(), request, _ -> null);
         }
     }
 
     private final RetryingInvoker calls;
     private final ScheduledExecutorService timer;
 
-    /** For each claim, the function that gives it up. Its future completes when the claim is released. */
+    /** For each holding, the function that ends it. Its future completes when the holding is released. */
     @GuardedBy("this")
-    private final Map<Claimed, Supplier<CompletableFuture<?>>> open = new HashMap<>();
+    private final Map<Holding, Supplier<CompletableFuture<?>>> open = new HashMap<>();
 
     @GuardedBy("this")
     private boolean isClosed;
 
-    Locks(RetryingInvoker calls, ScheduledExecutorService timer) {
+    Holdings(RetryingInvoker calls, ScheduledExecutorService timer) {
         this.calls = calls;
         this.timer = timer;
     }
 
     /**
-     * Sets what closing the client does with a claim, until the claim is released or forgotten.
+     * Sets what closing the client does with a holding, until that is released or forgotten.
      *
      * @throws Unavailable if the client is closed
      */
-    synchronized void track(Claimed claim, Supplier<CompletableFuture<?>> abort) {
+    synchronized void track(Holding holding, Supplier<CompletableFuture<?>> abort) {
         if (isClosed) {
             throw clientClosed();
         }
-        open.put(claim, abort);
+        open.put(holding, abort);
     }
 
-    synchronized void forget(Claimed claim) {
-        open.remove(claim);
+    synchronized void forget(Holding holding) {
+        open.remove(holding);
     }
 
-    CompletableFuture<RenewResponse> renew(Claimed claim, Duration deadline) {
-        var request = RenewRequest.newBuilder()
-                .setTable(claim.table())
-                .setKey(claim.key())
-                .setClaim(claim.claim());
-        return call(LockingGrpc.getRenewMethod(), claim, request, deadline);
-    }
-
-    CompletableFuture<?> release(Claimed claim, Duration deadline) {
-        var request = ReleaseRequest.newBuilder()
-                .setTable(claim.table())
-                .setKey(claim.key())
-                .setClaim(claim.claim());
-        var released = call(LockingGrpc.getReleaseMethod(), claim, request, deadline);
+    CompletableFuture<?> release(Holding holding, Duration deadline) {
+        var released = calls.beginInternal(holding.release(), deadline);
         synchronized (this) {
-            open.put(claim, () -> released);
+            open.put(holding, () -> released);
         }
-        return released.whenComplete((response, failure) -> forget(claim));
+        return released.whenComplete((response, failure) -> forget(holding));
     }
 
-    private <Q, R> CompletableFuture<R> call(
-            MethodDescriptor<Q, R> method, Claimed claim, Message.Builder request, Duration deadline) {
-        return calls.beginInternal(
-                new RetryableCall.Single<>(
-                        method, IdempotencyLevel.IDEMPOTENT, claim.place(), request, Function.<R>identity()),
-                deadline);
+    private static <Q, R, T> RetryableCall<Q, R, T> call(
+            MethodDescriptor<Q, R> method, Router.Place place, Message.Builder request, Function<R, T> result) {
+        return new RetryableCall.Single<>(method, IdempotencyLevel.IDEMPOTENT, place, request, result);
     }
 
     /** Runs a task on the client's timer, which no callback of the application can delay. */
@@ -109,7 +144,7 @@ final class Locks {
         }
     }
 
-    /** Gives up all claims, and waits for their release. A claim that is not released in time expires. */
+    /** Ends all holdings, and waits for their release. One that is not released in time expires. */
     void close() {
         List<Supplier<CompletableFuture<?>>> aborts;
         synchronized (this) {

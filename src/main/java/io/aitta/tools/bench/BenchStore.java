@@ -98,7 +98,7 @@ public interface BenchStore {
              * Reads further pages until the limit is reached. A page may have fewer entries than requested, or none.
              */
             private CompletionStage<Integer> scan(KeyRange range, int limit, ByteString cursor, int before) {
-                var options = scans.limit(limit - before);
+                var options = scans.limit(limit - before).endingAtLimit();
                 return table.scanPage(range, options, cursor).thenCompose(page -> {
                     int entries = before + page.entries().size();
                     return page.isLast() || entries >= limit

@@ -167,8 +167,9 @@ final class TableCommand extends CommandGroup {
         @Override
         int execute() {
             if (!options.isGiven() && !autoSplits && !manualSplits) {
-                throw CommandException.badInput("nothing to change; give --auto-splits, --manual-splits, --default-ttl,"
-                        + " --default-consistency, --max-value-size, --redis-mode or --pipeline-order");
+                throw CommandException.badInput(
+                        "nothing to change; give --auto-splits, --manual-splits, --default-ttl,"
+                                + " --default-consistency, --max-value-size, --redis-mode, --pipeline-order or --previous-values");
             }
             if (autoSplits && manualSplits) {
                 throw CommandException.badInput("give either --auto-splits or --manual-splits");
@@ -275,6 +276,12 @@ final class TableCommand extends CommandGroup {
             }
         }
 
+        static final class Switches extends ArrayList<String> {
+            Switches() {
+                super(List.of("on", "off"));
+            }
+        }
+
         static final class Orders extends ArrayList<String> {
             Orders() {
                 super(List.of("table", "partition"));
@@ -318,12 +325,22 @@ final class TableCommand extends CommandGroup {
                                 + " await a reply before they send a command that depends on it.")
         private @Nullable String pipelineOrder;
 
+        @Option(
+                names = "--previous-values",
+                paramLabel = "on|off",
+                completionCandidates = Switches.class,
+                description =
+                        "Whether watches get the value that a change has replaced or removed (default: off). Each "
+                                + "write then reads that value, and the binlog stores it.")
+        private @Nullable String previousValues;
+
         boolean isGiven() {
             return timeToLive != null
                     || consistency != null
                     || maxValueSize != null
                     || redisMode != null
-                    || pipelineOrder != null;
+                    || pipelineOrder != null
+                    || previousValues != null;
         }
 
         TableOptions options() {
@@ -363,6 +380,13 @@ final class TableCommand extends CommandGroup {
             }
             if (pipelineOrder != null) {
                 options.setPipelineOrder(order(pipelineOrder));
+            }
+            if (previousValues != null) {
+                if (!new Switches().contains(previousValues)) {
+                    throw CommandException.badInput(
+                            "--previous-values is on or off, not " + Text.quote(previousValues));
+                }
+                options.setPreviousValues(previousValues.equals("on"));
             }
             return options.build();
         }

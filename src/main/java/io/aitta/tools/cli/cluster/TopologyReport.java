@@ -127,6 +127,10 @@ final class TopologyReport {
                                 table.getOptions().getPipelineOrder() == PipelineOrder.PIPELINE_ORDER_PARTITION)
                         .map(table -> table.getName() + " keeps the order of a pipeline only within a partition\n")
                         .collect(Collectors.joining())
+                + tables.stream()
+                        .filter(table -> table.getOptions().getPreviousValues())
+                        .map(table -> table.getName() + " keeps previous values for watches\n")
+                        .collect(Collectors.joining())
                 + tables.stream().map(TopologyReport::redisMode).collect(Collectors.joining());
     }
 

@@ -119,4 +119,22 @@ public final class Values {
     public static ByteString parseToken(String text) {
         return ByteString.copyFrom(Base64.getUrlDecoder().decode(text));
     }
+
+    /**
+     * Like {@link #parseToken(String)}, for an argument.
+     *
+     * @param expected what the argument should be, and where to get one
+     * @throws CommandException if the text is malformed, or is empty, as an unset shell variable is
+     */
+    public static ByteString parseToken(String text, String expected) {
+        var malformed = CommandException.badInput(Text.quote(text) + " is not " + expected);
+        if (text.isEmpty()) {
+            throw malformed;
+        }
+        try {
+            return parseToken(text);
+        } catch (IllegalArgumentException e) {
+            throw malformed;
+        }
+    }
 }

@@ -6,6 +6,7 @@ import io.aitta.client.DeleteOptions;
 import io.aitta.client.DeleteOutcome;
 import io.aitta.client.DeleteResult;
 import io.aitta.client.ReadOutcome;
+import io.aitta.client.SetOptions;
 import io.aitta.client.WriteOutcome;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
@@ -113,7 +114,7 @@ final class BatchCommands {
             footer = {"  aitta exists greeting", "  aitta exists lock --consistency strong && echo taken"})
     static final class ExistsCommand extends MultiKeyCommand {
         @Mixin
-        private ReadMixin reads;
+        private SnapshotMixin reads;
 
         @Override
         public Integer call() {
@@ -152,7 +153,7 @@ final class BatchCommands {
         private boolean hex;
 
         @Mixin
-        private ReadMixin reads;
+        private SnapshotMixin reads;
 
         @Override
         public Integer call() {
@@ -206,6 +207,12 @@ final class BatchCommands {
                 description = "The time to live of all keys, such as 30s, 1h30m or 7d (default: the table's).")
         private @Nullable Duration timeToLive;
 
+        @Option(
+                names = "--lease",
+                paramLabel = "ID",
+                description = "Attach the keys to this lease, from 'aitta lease grant'.")
+        private @Nullable String lease;
+
         @Mixin
         private WriteMixin writes;
 
@@ -219,10 +226,10 @@ final class BatchCommands {
             for (int i = 0; i < words.size(); i += 2) {
                 entries.add(Map.entry(Values.utf8(words.get(i)), Values.parse(words.get(i + 1), hex)));
             }
-            var table = writes.applyTo(table());
-            List<WriteOutcome> outcomes = timeToLive == null
-                    ? table.multiSet(entries).await()
-                    : table.multiSet(entries, timeToLive).await();
+            SetOptions options = timeToLive == null ? SetOptions.DEFAULT : SetOptions.DEFAULT.expiringAfter(timeToLive);
+            List<WriteOutcome> outcomes = writes.applyTo(table())
+                    .multiSet(entries, LeaseCommand.attach(options, lease))
+                    .await();
             var report = new KeyReport(this, "writes");
             for (int i = 0; i < outcomes.size(); i++) {
                 String key = words.get(2 * i);

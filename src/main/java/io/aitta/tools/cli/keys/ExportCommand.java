@@ -263,7 +263,10 @@ final class ExportCommand extends CliCommand {
         }
         // Read first, so that no file is created or replaced if the cluster, the table or a permission is missing.
         reads.applyTo(table())
-                .scanPage(range(), ScanOptions.DEFAULT.relaxed().keysOnly().limit(1), ByteString.EMPTY)
+                .scanPage(
+                        range(),
+                        ScanOptions.DEFAULT.relaxed().keysOnly().limit(1).endingAtLimit(),
+                        ByteString.EMPTY)
                 .await();
         needsCut();
         var file = ExportFile.begin(path, format, description);

@@ -43,6 +43,7 @@ public final class KeyCommands {
             PersistCommand.class,
             TtlCommand.class,
             RedisCliCommand.class,
+            LeaseCommand.class,
             LockCommand.class);
 
     public static final List<Class<?>> BATCHES_AND_RANGES = List.of(
@@ -54,6 +55,7 @@ public final class KeyCommands {
             RangeCommands.CountCommand.class,
             RangeCommands.DelrangeCommand.class,
             RangeCommands.FlushCommand.class,
+            SnapshotCommand.class,
             WatchCommand.class);
 
     public static final List<Class<?>> EXPORT_AND_IMPORT = List.of(ExportCommand.class, ImportCommand.class);
@@ -64,7 +66,8 @@ public final class KeyCommands {
             name = "get",
             description = {
                 "Prints the value of a key: a string or a JSON document.",
-                "A newline follows the value. Without --consistency, the table's default consistency applies."
+                "A newline follows the value. Without --consistency, the table's default consistency applies. "
+                        + "With --snapshot, only strings can be read."
             },
             footerHeading = """
             JSON: {"key","found","value","encoding":"utf-8"|"hex"|"base64","version",
@@ -94,7 +97,7 @@ public final class KeyCommands {
         private @Nullable Path file;
 
         @Mixin
-        private ReadMixin reads;
+        private SnapshotMixin reads;
 
         @Override
         public Integer call() {
@@ -106,10 +109,13 @@ public final class KeyCommands {
                 string.filter(value -> isJson()).ifPresent(value -> Values.put(json, value, hex));
                 found = string.map(VersionedValue::bytes);
             } catch (AittaException.Rejected rejected) {
-                if (rejected.reason() != ErrorReason.WRONG_TYPE || !holdsDocument(table)) {
+                // Redis commands cannot read at a snapshot.
+                if (rejected.reason() != ErrorReason.WRONG_TYPE
+                        || !(table instanceof AittaTable newest)
+                        || !holdsDocument(newest)) {
                     throw rejected;
                 }
-                found = Optional.of(table.execute("JSON.GET", key).await().getText())
+                found = Optional.of(newest.execute("JSON.GET", key).await().getText())
                         .filter(text -> !text.isEmpty());
                 found.ifPresent(text -> Values.put(json.put("type", DOCUMENT), text, hex));
             }
@@ -168,6 +174,12 @@ public final class KeyCommands {
         @Option(names = "--never-expires", description = "The key never expires, whatever the table's default is.")
         private boolean neverExpires;
 
+        @Option(
+                names = "--lease",
+                paramLabel = "ID",
+                description = "Attach the key to this lease, from 'aitta lease grant'.")
+        private @Nullable String lease;
+
         @Mixin
         private ConditionMixin conditions;
 
@@ -195,6 +207,7 @@ public final class KeyCommands {
             }
             SetOptions options = neverExpires ? SetOptions.DEFAULT.neverExpiring() : SetOptions.DEFAULT;
             options = timeToLive == null ? options : options.expiringAfter(timeToLive);
+            options = LeaseCommand.attach(options, lease);
             options = conditions.wantsPrevious() ? options.returningPrevious() : options;
             return conditions.condition().map(options::onlyIf).orElse(options);
         }
@@ -323,7 +336,7 @@ public final class KeyCommands {
             footer = {"  aitta ttl session:42", "  aitta -o json ttl session:42 | jq .remaining_millis"})
     static final class TtlCommand extends SingleKeyCommand {
         @Mixin
-        private ReadMixin reads;
+        private SnapshotMixin reads;
 
         @Override
         public Integer call() {

@@ -1,16 +1,13 @@
 package io.aitta.tools.cli.keys;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
-import io.aitta.client.AittaTable;
 import io.aitta.client.KeyCount;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
-import io.aitta.kv.rows.ValueTypes;
-import io.aitta.proto.v1.ValueType;
+import io.aitta.client.TableReader;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;
@@ -33,8 +30,8 @@ final class RangeCommands {
             description = {
                 "Prints the keys of a table or of a range, with their values.",
                 "Each line has KEY, a tab and the value, escaped as by mget; with --keys-only just the key. "
-                        + "Keys come in no particular order unless --ordered is given. Each partition is read "
-                        + "from a snapshot. Only one page is held in memory. Ctrl-C stops the scan after a "
+                        + "Keys come in no particular order unless --ordered or --reverse is given. Without --snapshot, "
+                        + "each partition is read as of its own point in time. Only one page is held in memory. Ctrl-C stops the scan after a "
                         + "whole line, with exit code 130.",
                 "--page prints one page, and a cursor on stderr. To get the next page, run the command again "
                         + "with --cursor and the same range, within 30 s unless --relaxed is given."
@@ -44,12 +41,13 @@ final class RangeCommands {
                   without value and encoding with --keys-only;
                   a key that is not UTF-8 is in base64, with "key_encoding":"base64";
                   a collection has "type" and "fields", the number of its elements, and no value;
-                  after a page {"cursor"}, null at the end
+                  after a page {"cursor"}, null at the end, and with --with-condition "unchanged"
             """,
             footer = {
                 "  aitta scan --prefix user: --limit 10",
                 "  aitta scan --tag acct --keys-only",
                 "  aitta scan --from 2026-01 --to 2026-02 --ordered -o json | jq -r .key",
+                "  aitta scan --prefix log: --reverse --limit 5",
                 "  aitta scan --page --limit 100",
                 "  aitta scan --page --limit 100 --cursor CAESBWs6MTAw"
             })
@@ -65,6 +63,9 @@ final class RangeCommands {
                 description = "Print the keys in the order of their bytes. This is slower, unless the table has an "
                         + "ordered index. If it spans partitions, each page is read from new snapshots.")
         private boolean ordered;
+
+        @Option(names = "--reverse", description = "Like --ordered, in descending order.")
+        private boolean reverse;
 
         @Option(names = "--limit", paramLabel = "N", description = "The maximum number of keys to print.")
         private @Nullable Long limit;
@@ -82,20 +83,33 @@ final class RangeCommands {
         @Option(names = "--cursor", paramLabel = "C", description = "Print the page after this cursor.")
         private @Nullable String cursor;
 
+        @Option(
+                names = "--with-condition",
+                description =
+                        "Like --ordered, and print a token for the condition 'unchanged' of txn, which holds while "
+                                + "the page's part of the range has the same keys and versions.")
+        private boolean withCondition;
+
         @Option(names = "--hex", description = "Print the values as hex digits.")
         private boolean hex;
 
         @Mixin
-        private ReadMixin reads;
+        private SnapshotMixin reads;
 
         @Override
         @SuppressWarnings("try")
         public Integer call() {
             ScanOptions options = options();
-            AittaTable table = reads.applyTo(table());
+            TableReader table = reads.applyTo(table());
             KeyRange keys = range.range();
             if (page || cursor != null) {
-                return printPage(table.scanPage(keys, options, decoded(cursor)).await());
+                ByteString after = cursor == null || cursor.isEmpty()
+                        ? ByteString.EMPTY
+                        : Values.parseToken(cursor, "a cursor; 'scan --page' prints one");
+                return printPage(table.scanPage(keys, options, after).await());
+            }
+            if (withCondition) {
+                throw CommandException.badInput("--with-condition goes with --page or --cursor");
             }
             Thread running = Thread.currentThread();
             try (var interrupts = InterruptHandler.onCtrlC(running::interrupt)) {
@@ -108,10 +122,12 @@ final class RangeCommands {
             ScanOptions options = limit == null ? ScanOptions.DEFAULT : ScanOptions.DEFAULT.limit(limit);
             options = keysOnly ? options.keysOnly() : options;
             options = ordered ? options.ordered() : options;
+            options = reverse ? options.reverse() : options;
+            options = withCondition ? options.withCondition() : options;
             return relaxed ? options.relaxed() : options;
         }
 
-        private int stream(AittaTable table, KeyRange keys, ScanOptions options) {
+        private int stream(TableReader table, KeyRange keys, ScanOptions options) {
             try (var entries = table.scan(keys, options)) {
                 while (!interrupted() && entries.hasNext()) {
                     print(entries.next());
@@ -131,55 +147,20 @@ final class RangeCommands {
         private int printPage(ScanPage page) {
             page.entries().forEach(this::print);
             String next = page.isLast() ? null : Values.formatToken(page.cursor());
+            var unchanged = page.unchanged().map(compare -> Values.formatToken(compare.toByteString()));
             if (isJson()) {
-                printJson(Json.object().put("cursor", next));
+                var json = Json.object().put("cursor", next);
+                unchanged.ifPresent(token -> json.put("unchanged", token));
+                printJson(json);
             } else {
+                unchanged.ifPresent(token -> warn("for txn: --if 'unchanged " + token + "'"));
                 warn(next == null ? "this was the last page" : "there may be more: --cursor " + next);
             }
             return ExitStatus.DONE;
         }
 
-        private static ByteString decoded(@Nullable String cursor) {
-            if (cursor == null) {
-                return ByteString.EMPTY;
-            }
-            try {
-                return Values.parseToken(cursor);
-            } catch (IllegalArgumentException e) {
-                throw CommandException.badInput(Text.quote(cursor) + " is not a cursor; 'scan --page' prints one");
-            }
-        }
-
         private void print(ScanEntry entry) {
-            if (isJson()) {
-                printJson(json(entry));
-                return;
-            }
-            if (keysOnly) {
-                printLine(entry.key());
-            } else if (entry.type() == ValueType.VALUE_TYPE_JSON) {
-                printLine(entry.key(), "\t(a JSON document)");
-            } else if (entry.isLargeBitmap()) {
-                printLine(entry.key(), "\t(a bitmap, bytes: " + entry.fields() + ")");
-            } else if (entry.type() != ValueType.VALUE_TYPE_STRING) {
-                printLine(entry.key(), "\t(a " + ValueTypes.name(entry.type()) + ", elements: " + entry.fields() + ")");
-            } else {
-                printLine(entry.key(), "\t", Values.encode(entry.value().bytes(), hex));
-            }
-        }
-
-        private ObjectNode json(ScanEntry entry) {
-            var json = Json.object();
-            Values.putKey(json, "key", entry.key());
-            Values.put(json, entry.value(), hex);
-            if (keysOnly || entry.type() != ValueType.VALUE_TYPE_STRING || entry.isLargeBitmap()) {
-                json.remove("value");
-                json.remove("encoding");
-            }
-            if (entry.fields() > 0) {
-                json.put("type", ValueTypes.name(entry.type())).put("fields", entry.fields());
-            }
-            return json;
+            new EntryFormat(keysOnly, hex).print(this, entry);
         }
     }
 
@@ -189,20 +170,31 @@ final class RangeCommands {
                 "Prints the number and size of the keys in a table or in a range.",
                 "The form is 'KEYS keys, BYTES bytes', after 'about' if it is an estimate. The size is that "
                         + "of keys, values and the elements of collections, before compression and without replicas. "
-                        + "With --tag the number of keys is exact."
+                        + "With --exact or --tag the number of keys is exact."
             },
             footerHeading = "JSON: {\"keys\",\"bytes\",\"exact\"}",
-            footer = {"  aitta count", "  aitta -t users count --prefix user:", "  aitta -o json count | jq .keys"})
+            footer = {
+                "  aitta count",
+                "  aitta -t users count --prefix user: --exact",
+                "  aitta -o json count | jq .keys"
+            })
     static final class CountCommand extends CliCommand {
         @Mixin
         private RangeMixin range;
 
+        @Option(
+                names = "--exact",
+                description =
+                        "Count the keys one by one instead of estimating. A large range needs a longer --timeout.")
+        private boolean exact;
+
         @Mixin
-        private ReadMixin reads;
+        private SnapshotMixin reads;
 
         @Override
         public Integer call() {
-            KeyCount count = reads.applyTo(table()).count(range.range()).await();
+            TableReader table = reads.applyTo(table());
+            KeyCount count = (exact ? table.countExactly(range.range()) : table.count(range.range())).await();
             return printResult(
                     (count.exact() ? "" : "about ") + count.keys() + " keys, " + count.bytes() + " bytes",
                     () -> Json.of(count));
@@ -273,43 +265,6 @@ final class RangeCommands {
             }
             writes.applyTo(table()).flush().await();
             return writes.done(this);
-        }
-    }
-
-    /** The options for a range of keys. A key must match all options that are given. */
-    private static final class RangeMixin {
-        @Option(names = "--prefix", paramLabel = "P", description = "Keys that begin with this.")
-        private @Nullable String prefix;
-
-        @Option(
-                names = "--tag",
-                paramLabel = "TAG",
-                converter = TagConverter.class,
-                description =
-                        "Keys with this hash tag, without its braces. This reads every key of the tag's partition.")
-        private @Nullable String tag;
-
-        @Option(
-                names = "--from",
-                paramLabel = "KEY",
-                description = "The first key of the range, in the order of bytes.")
-        private @Nullable String from;
-
-        @Option(names = "--to", paramLabel = "KEY", description = "The first key after the range.")
-        private @Nullable String to;
-
-        boolean isGiven() {
-            return prefix != null || tag != null || from != null || to != null;
-        }
-
-        KeyRange range() {
-            KeyRange range = KeyRange.between(bytes(from), bytes(to));
-            range = prefix == null ? range : range.withPrefix(bytes(prefix));
-            return tag == null ? range : range.withTag(bytes(tag));
-        }
-
-        private static ByteString bytes(@Nullable String text) {
-            return text == null ? ByteString.EMPTY : Values.utf8(text);
         }
     }
 }

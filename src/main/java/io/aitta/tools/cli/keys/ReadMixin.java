@@ -38,6 +38,10 @@ public final class ReadMixin {
         return table.withConsistency(consistency());
     }
 
+    boolean isGiven() {
+        return consistency != null || maxStaleness != null;
+    }
+
     boolean isEventual() {
         return "eventual".equals(consistency);
     }

@@ -5,10 +5,13 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.client.Condition;
 import io.aitta.client.Operation;
+import io.aitta.client.SetOptions;
 import io.aitta.client.Transaction;
 import io.aitta.common.ByteOrderMark;
+import io.aitta.proto.v1.Compare;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ShellWords;
 import io.aitta.tools.cli.command.Values;
@@ -21,22 +24,34 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A transaction as users write it: one condition or operation per line, or one JSON object. It keeps the name and key
  * of each operation, which are printed with the result. Not thread-safe.
  */
 final class TransactionScript {
-    private static final String CONDITIONS = "absent KEY, present KEY, version KEY N, value KEY VALUE";
+    private static final String CONDITIONS =
+            "absent KEY, present KEY, version KEY N, value KEY VALUE, empty RANGE, nonempty RANGE, unchanged TOKEN";
     private static final String OPERATIONS =
-            "get KEY, set KEY VALUE [--ttl TIME], del KEY, append KEY VALUE, incr KEY [AMOUNT], expire KEY TIME, persist KEY";
+            "get KEY, set KEY VALUE [--ttl TIME] [--lease ID], del KEY, append KEY VALUE, incr KEY [AMOUNT], expire KEY TIME,"
+                    + " persist KEY, scan RANGE, count RANGE, delrange RANGE";
 
     private static final Set<String> LISTS = Set.of("if", "then", "else");
     private static final Set<String> CONDITION_FIELDS = Set.of("key", "exists", "version", "value", "encoding");
-    private static final Set<String> OPERATION_FIELDS = Set.of("op", "key", "value", "encoding", "ttl", "amount");
+    private static final Set<String> OPERATION_FIELDS =
+            Set.of("op", "key", "value", "encoding", "ttl", "lease", "amount");
 
-    /** An operation, with the name and key that are printed with its result. */
-    record Step(String verb, String key, Operation operation) {}
+    private static final Set<String> RANGE_VERBS = Set.of("scan", "count", "delrange");
+    private static final List<String> RANGE_FIELDS = List.of("prefix", "tag", "from", "to");
+    private static final List<String> SCAN_FLAGS = List.of("reverse", "keys_only");
+
+    /**
+     * An operation, with what is needed to print its result.
+     *
+     * @param key null for an operation on a range
+     */
+    record Step(String verb, @Nullable String key, Operation operation, boolean keysOnly) {}
 
     private final Transaction.Builder transaction = Transaction.builder();
     private final List<Step> thenSteps = new ArrayList<>();
@@ -77,7 +92,7 @@ final class TransactionScript {
         String[] parts = line.split("\\s+", 2);
         String rest = parts.length == 2 ? parts[1] : "";
         switch (parts[0]) {
-            case "if" -> condition(rest);
+            case "if" -> condition(rest, ShellWords.split(rest));
             case "then" -> addThen(step(rest, words(rest)));
             case "else" -> addElse(step(rest, words(rest)));
             default ->
@@ -90,9 +105,31 @@ final class TransactionScript {
         return ShellWords.split(line).stream().map(Values::utf8).toList();
     }
 
-    private void condition(String line) {
-        List<String> words = ShellWords.split(line);
+    /** @param line the condition as an error message shows it */
+    private void condition(String line, List<String> words) {
         String kind = words.isEmpty() ? "" : words.get(0);
+        conditional = true;
+        if (kind.equals("empty")) {
+            transaction.whenEmpty(RangeWords.parse(words).range());
+        } else if (kind.equals("nonempty")) {
+            transaction.whenNotEmpty(RangeWords.parse(words).range());
+        } else if (kind.equals("unchanged") && words.size() == 2) {
+            transaction.when(unchanged(words.get(1)));
+        } else {
+            keyCondition(line, kind, words);
+        }
+    }
+
+    private static Compare unchanged(String token) {
+        String expected = "the condition of a page; 'aitta scan --page --with-condition' prints one";
+        try {
+            return Compare.parseFrom(Values.parseToken(token, expected));
+        } catch (InvalidProtocolBufferException e) {
+            throw CommandException.badInput(Text.quote(token) + " is not " + expected);
+        }
+    }
+
+    private void keyCondition(String line, String kind, List<String> words) {
         Condition condition = switch (kind + words.size()) {
             case "absent2" -> Condition.absent();
             case "present2" -> Condition.present();
@@ -127,23 +164,53 @@ final class TransactionScript {
      */
     private static Step step(String text, List<ByteString> words) {
         String verb = words.isEmpty() ? "" : words.get(0).toStringUtf8();
+        if (RANGE_VERBS.contains(verb)) {
+            return rangeStep(words.stream().map(ByteString::toStringUtf8).toList());
+        }
         ByteString key = words.size() < 2 ? ByteString.EMPTY : words.get(1);
         ByteString last = words.isEmpty() ? ByteString.EMPTY : words.get(words.size() - 1);
-        boolean expires = words.size() == 5 && words.get(3).toStringUtf8().equals("--ttl");
-        Operation operation = switch (verb + (expires ? " --ttl" : words.size())) {
+        Operation operation = switch (verb + words.size()) {
             case "get2" -> Operation.get(key);
-            case "set3" -> Operation.set(key, last);
-            case "set --ttl" -> Operation.set(key, words.get(2), Durations.parsePositive(last.toStringUtf8()));
+            case "set3", "set5", "set7" -> Operation.set(key, words.get(2), setOptions(text, words));
             case "del2" -> Operation.delete(key);
             case "append3" -> Operation.append(key, last);
             case "incr2" -> Operation.increment(key, 1);
             case "incr3" -> Operation.increment(key, number("an amount", last.toStringUtf8()));
             case "expire3" -> Operation.expire(key, Durations.parsePositive(last.toStringUtf8()));
             case "persist2" -> Operation.persist(key);
-            default ->
-                throw CommandException.badInput(Text.quote(text) + " is no operation; operations are " + OPERATIONS);
+            default -> throw noOperation(text);
         };
-        return new Step(verb, key.toStringUtf8(), operation);
+        return new Step(verb, key.toStringUtf8(), operation, false);
+    }
+
+    private static SetOptions setOptions(String text, List<ByteString> words) {
+        SetOptions options = SetOptions.DEFAULT;
+        if (words.size() == 7 && words.get(3).equals(words.get(5))) {
+            throw noOperation(text);
+        }
+        for (int i = 3; i < words.size(); i += 2) {
+            String value = words.get(i + 1).toStringUtf8();
+            options = switch (words.get(i).toStringUtf8()) {
+                case "--ttl" -> options.expiringAfter(Durations.parsePositive(value));
+                case "--lease" -> LeaseCommand.attach(options, value);
+                default -> throw noOperation(text);
+            };
+        }
+        return options;
+    }
+
+    private static Step rangeStep(List<String> words) {
+        var parsed = RangeWords.parse(words);
+        Operation operation = switch (words.getFirst()) {
+            case "scan" -> Operation.scan(parsed.range(), parsed.options());
+            case "count" -> Operation.count(parsed.range());
+            default -> Operation.deleteRange(parsed.range());
+        };
+        return new Step(words.getFirst(), null, operation, parsed.isKeysOnly());
+    }
+
+    private static CommandException noOperation(String text) {
+        return CommandException.badInput(Text.quote(text) + " is no operation; operations are " + OPERATIONS);
     }
 
     private static long number(String what, String text) {
@@ -182,6 +249,16 @@ final class TransactionScript {
     }
 
     private void condition(JsonNode node) {
+        if (node.has("unchanged")) {
+            checkFields(node, Set.of("unchanged"));
+            condition(node.toString(), List.of("unchanged", text(node, "unchanged")));
+            return;
+        }
+        if (node.has("empty")) {
+            checkFields(node, Set.of("range", "empty"));
+            condition(node.toString(), rangeWords(flag(node, "empty") ? "empty" : "nonempty", node));
+            return;
+        }
         checkFields(node, CONDITION_FIELDS);
         List<String> kinds =
                 List.of("exists", "version", "value").stream().filter(node::has).toList();
@@ -190,10 +267,7 @@ final class TransactionScript {
                     "a condition has one of \"exists\", \"version\" and \"value\", not " + node);
         }
         Condition condition = switch (kinds.get(0)) {
-            case "exists" ->
-                field(node, "exists", JsonNode::isBoolean, "true or false").booleanValue()
-                        ? Condition.present()
-                        : Condition.absent();
+            case "exists" -> flag(node, "exists") ? Condition.present() : Condition.absent();
             case "version" ->
                 ConditionMixin.version(
                         node.get("version").isTextual()
@@ -205,6 +279,10 @@ final class TransactionScript {
     }
 
     private static Step operation(JsonNode node) {
+        if (RANGE_VERBS.contains(node.path("op").asText())) {
+            checkFields(node, Set.of("op", "range", "limit", "reverse", "keys_only"));
+            return rangeStep(rangeWords(text(node, "op"), node));
+        }
         checkFields(node, OPERATION_FIELDS);
         String verb = text(node, "op");
         var words = new ArrayList<>(List.of(Values.utf8(verb), Values.utf8(text(node, "key"))));
@@ -218,10 +296,32 @@ final class TransactionScript {
         if (expires || verb.equals("expire")) {
             words.add(Values.utf8(text(node, "ttl")));
         }
+        if (node.has("lease")) {
+            words.addAll(List.of(Values.utf8("--lease"), Values.utf8(text(node, "lease"))));
+        }
         if (verb.equals("incr") && node.has("amount")) {
             words.add(Values.utf8(Long.toString(number(node, "amount"))));
         }
         return step(verb, words);
+    }
+
+    /** Converts a condition or an operation on a range to the words that mean the same. */
+    private static List<String> rangeWords(String name, JsonNode node) {
+        JsonNode range = field(node, "range", JsonNode::isObject, "an object");
+        checkFields(range, Set.copyOf(RANGE_FIELDS));
+        var words = new ArrayList<>(List.of(name));
+        RANGE_FIELDS.stream().filter(range::has).forEach(bound -> words.add("--" + bound + "=" + text(range, bound)));
+        if (node.has("limit")) {
+            words.add("--limit=" + number(node, "limit"));
+        }
+        SCAN_FLAGS.stream()
+                .filter(flag -> node.has(flag) && flag(node, flag))
+                .forEach(flag -> words.add("--" + flag.replace('_', '-')));
+        return words;
+    }
+
+    private static boolean flag(JsonNode node, String name) {
+        return field(node, name, JsonNode::isBoolean, "true or false").booleanValue();
     }
 
     private static ByteString value(JsonNode node) {

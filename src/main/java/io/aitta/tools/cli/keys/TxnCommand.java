@@ -2,6 +2,7 @@ package io.aitta.tools.cli.keys;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
+import io.aitta.client.ScanEntry;
 import io.aitta.client.Transaction;
 import io.aitta.client.TransactionResult;
 import io.aitta.client.VersionedValue;
@@ -32,27 +33,37 @@ import picocli.CommandLine.Parameters;
                     + "they have the same hash tag, as in {acct}a and {acct}b.",
             "Each condition or operation is one argument, with the quoting of a shell ('a b', \"a b\", \\):%n"
                     + "  conditions   absent KEY | present KEY | version KEY N | value KEY VALUE%n"
-                    + "  operations   get KEY | set KEY VALUE [--ttl TIME] | del KEY | append KEY VALUE%n"
-                    + "               incr KEY [AMOUNT] | expire KEY TIME | persist KEY",
+                    + "               empty RANGE | nonempty RANGE | unchanged TOKEN%n"
+                    + "  operations   get KEY | set KEY VALUE [--ttl TIME] [--lease ID] | del KEY%n"
+                    + "               append KEY VALUE | incr KEY [AMOUNT] | expire KEY TIME%n"
+                    + "               persist KEY | count RANGE | delrange RANGE%n"
+                    + "               scan RANGE [--limit N] [--reverse] [--keys-only]",
+            "A RANGE is any of --prefix P, --tag TAG, --from KEY and --to KEY. The ranges that are checked, scanned or "
+                    + "counted may have 100,000 keys in total. A TOKEN is from 'aitta scan --page --with-condition'.",
             "A file (--file) or stdin (-) has one of them in each line, after 'if', 'then' or 'else'. "
                     + "Blank lines and lines that begin with # are ignored. It can also be one JSON object:%n"
                     + "  {\"if\":[{\"key\",\"exists\":true|false or \"version\":N or \"value\":V}],%n"
                     + "   \"then\":[{\"op\":\"set\",\"key\",\"value\",\"ttl\"}, {\"op\":\"incr\",\"key\",\"amount\"}, ..], \"else\":[..]}%n"
-                    + "A value can have \"encoding\":\"hex\" or \"base64\" beside it.",
+                    + "A value can have \"encoding\":\"hex\" or \"base64\" beside it, and a set a \"lease\". With ranges:%n"
+                    + "  {\"range\":{\"prefix\",\"tag\",\"from\",\"to\"},\"empty\":true|false} or {\"unchanged\"}%n"
+                    + "  {\"op\":\"scan\",\"range\",\"limit\",\"reverse\",\"keys_only\"}",
             "Prints OK, or ELSE if a condition did not hold, and then a line for each operation: its "
                     + "name and key, a tab, and the value (get), length (append), number (incr) or OK; or '(not "
-                    + "found)' without a tab. The exit code is 1 if a condition did not hold."
+                    + "found)' without a tab. The line of a range has no key, and the number of keys (count, scan) or OK. That of a "
+                    + "scan ends with 'more' if the limit left keys out, and its keys follow as 'aitta scan' prints them. The exit code is 1 if a condition did not hold."
         },
         footerHeading = """
         JSON: {"succeeded","version","results":[{"op","key",..}]}, where .. is of
               get: "found","value","encoding","version","remaining_millis"; incr: "value","version";
-              append: "length","version"; del: "existed"; others: "existed","version"
+              append: "length","version"; del: "existed"; others: "existed","version";
+              without "key": count: "keys"; scan: "entries","has_more"; delrange: nothing
               with --ack fast only {"sent"}
         """,
         footer = {
             "  aitta txn --then 'incr {acct}a -5' --then 'incr {acct}b 5'",
             "  aitta txn --if 'version {acct}a 3' --if 'absent {acct}b' \\",
             "      --then 'set {acct}a 5' --then 'incr {acct}b -2' --else 'get {acct}a'",
+            "  aitta txn --if 'empty --prefix {fs}/tmp/' --then 'del {fs}/tmp'",
             "  printf 'if absent {42}:sold\\nthen set {42}:sold \"to me\"\\n' | aitta txn -"
         })
 final class TxnCommand extends CliCommand {
@@ -123,11 +134,16 @@ final class TxnCommand extends CliCommand {
         }
         for (int i = 0; i < steps.size(); i++) {
             TransactionScript.Step step = steps.get(i);
-            var one = results.addObject().put("op", step.verb()).put("key", step.key());
-            Optional<ByteString> shown = put(one, result.steps().get(i));
+            var one = results.addObject().put("op", step.verb());
+            String key = step.key();
+            if (key == null) {
+                reportRange(step, result.steps().get(i), one);
+                continue;
+            }
+            Optional<ByteString> shown = put(one.put("key", key), result.steps().get(i));
             if (!isJson()) {
                 String rest = shown.isPresent() ? "\t" : " (not found)";
-                printLine(step.verb() + " ", Values.utf8(step.key()), rest, shown.orElse(ByteString.EMPTY));
+                printLine(step.verb() + " ", Values.utf8(key), rest, shown.orElse(ByteString.EMPTY));
             }
         }
         if (isJson()) {
@@ -138,6 +154,30 @@ final class TxnCommand extends CliCommand {
                     + (steps.isEmpty() ? ", nothing happened" : "; the operations of --else were done"));
         }
         return result.succeeded() ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+    }
+
+    /** Adds the result of an operation on a range to {@code json}, or prints it as text. */
+    private void reportRange(TransactionScript.Step step, TransactionResult.Step result, ObjectNode json) {
+        var format = new EntryFormat(step.keysOnly(), false);
+        List<ScanEntry> entries = List.of();
+        String summary = "OK";
+        if (result instanceof TransactionResult.Step.Scanned scanned) {
+            entries = scanned.entries();
+            summary = entries.size() + (scanned.hasMore() ? "\tmore" : "");
+            var list = json.put("has_more", scanned.hasMore()).putArray("entries");
+            if (isJson()) { // values can be large
+                entries.forEach(entry -> list.add(format.json(entry)));
+            }
+        } else if (result instanceof TransactionResult.Step.Counted counted) {
+            summary = Long.toString(counted.keys());
+            json.put("keys", counted.keys());
+        } else {
+            Invariant.checkKind(result, result instanceof TransactionResult.Step.RangeDeleted);
+        }
+        if (!isJson()) {
+            printLine(step.verb() + "\t" + summary);
+            entries.forEach(entry -> format.print(this, entry));
+        }
     }
 
     /**

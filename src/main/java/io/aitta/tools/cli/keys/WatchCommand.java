@@ -7,6 +7,7 @@ import io.aitta.client.Change;
 import io.aitta.client.ChangeFeed;
 import io.aitta.client.WatchTarget;
 import io.aitta.kv.rows.ValueTypes;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;
@@ -35,6 +36,8 @@ import picocli.CommandLine.Parameters;
                     + "fields_changed, patched), the key, the version and, after a set, the value, with tabs between them. "
                     + "For a collection, the command and the changed elements take the place of the value. "
                     + "For a change to a part of a value of more than 16 KiB (patched), the command and the new length do.",
+            "--list first prints the keys that exist, in their order and with the kind listed, and then the line "
+                    + "end_of_listing. The changes that follow are exactly those after that state.",
             "At the end a token is printed on stderr. --from-token continues there, and may repeat a few "
                     + "changes. A token that is too old is rejected, and the error has the oldest one that works. "
                     + "Tokens of another cluster are rejected, even if this one was restored from its backup."
@@ -43,12 +46,15 @@ import picocli.CommandLine.Parameters;
         JSON: a line for each change: {"kind","key","key_encoding","value","encoding","version","expires_at_millis",
           "to","first_slot","last_slot","timestamp_millis","partition","index","token"}, those that apply;
           a collection also has "type", "command" and "fields":[[name, value or null]];
-          "patched" has "command", "length" and "patches":[{"offset","value","encoding"}], to write into the previous value
+          "patched" has "command", "length" and "patches":[{"offset","value","encoding"}], to write into the previous value;
+          "previous":{"value","encoding","version"} if the table keeps previous values; "listed" has "type";
+          "continues":true if the next change is of the same transaction
         """,
         footer = {
             "  aitta watch                              all of the table",
             "  aitta watch greeting",
             "  aitta watch --prefix user: -o json",
+            "  aitta watch --prefix services/ --list --previous",
             "  aitta watch greeting --limit 1           waits for the next change",
             "  aitta watch --from-token CAMaBggBEAUY"
         })
@@ -68,7 +74,21 @@ final class WatchCommand extends CliCommand {
             description = "Continue after a watch of the same keys that printed this token.")
     private @Nullable String token;
 
-    @Option(names = "--limit", paramLabel = "N", description = "Exit after this number of changes.")
+    @Option(
+            names = "--list",
+            description = "First print the keys that exist. With --from-token, only an unfinished listing continues.")
+    private boolean list;
+
+    @Option(
+            names = "--previous",
+            description = "After a change that has replaced or removed a string, print the line 'previous: VALUE'. The "
+                    + "table needs the option --previous-values on.")
+    private boolean previous;
+
+    @Option(
+            names = "--limit",
+            paramLabel = "N",
+            description = "Exit after this number of changes. The lines of --list count too.")
     private @Nullable Long limit;
 
     private final AtomicBoolean stopped = new AtomicBoolean();
@@ -76,7 +96,7 @@ final class WatchCommand extends CliCommand {
     @Override
     @SuppressWarnings("try")
     public Integer call() {
-        WatchTarget target = target();
+        WatchTarget target = list ? target().withListing() : target();
         ByteString from = token();
         Numbers.checkLimit(limit);
         try (var interrupts = InterruptHandler.onCtrlC(() -> stopped.set(true));
@@ -126,6 +146,10 @@ final class WatchCommand extends CliCommand {
             printJson(json(change, after));
             return;
         }
+        if (change.kind() == Change.Kind.END_OF_LISTING) {
+            printLine(word(change));
+            return;
+        }
         if (change.kind() == Change.Kind.FIELDS_CHANGED) {
             printLine(
                     word(change) + "\t",
@@ -142,12 +166,20 @@ final class WatchCommand extends CliCommand {
                     ByteString.EMPTY);
             return;
         }
-        boolean hasValue = change.kind() == Change.Kind.SET;
+        boolean hasValue = hasValue(change);
         printLine(
                 word(change) + "\t",
                 change.key(),
                 "\t" + change.version() + (hasValue ? "\t" : ""),
                 hasValue ? change.value() : ByteString.EMPTY);
+        if (previous) {
+            change.previous().ifPresent(value -> printLine("previous: ", value.bytes()));
+        }
+    }
+
+    private static boolean hasValue(Change change) {
+        return change.kind() == Change.Kind.SET
+                || change.kind() == Change.Kind.LISTED && change.type() == ValueType.VALUE_TYPE_STRING;
     }
 
     private static ByteString elements(Change change) {
@@ -160,8 +192,11 @@ final class WatchCommand extends CliCommand {
 
     private static ObjectNode json(Change change, ByteString after) {
         ObjectNode json = Json.object().put("kind", word(change));
+        if (change.kind() == Change.Kind.END_OF_LISTING) {
+            return json.put("token", Values.formatToken(after));
+        }
         Values.putKey(json, "key", change.key());
-        if (change.kind() == Change.Kind.SET) {
+        if (hasValue(change)) {
             Values.put(json, change.value(), false);
         }
         if (change.kind() == Change.Kind.FIELDS_CHANGED) {
@@ -183,6 +218,13 @@ final class WatchCommand extends CliCommand {
         }
         json.put("version", change.version());
         change.expiresAt().ifPresent(at -> json.put("expires_at_millis", at.toEpochMilli()));
+        if (change.kind() == Change.Kind.LISTED) {
+            return json.put("type", ValueTypes.name(change.type())).put("token", Values.formatToken(after));
+        }
+        change.previous().ifPresent(value -> Values.put(json.putObject("previous"), value, false));
+        if (change.continues()) {
+            json.put("continues", true);
+        }
         if (change.kind() == Change.Kind.RANGE_DELETED) {
             Values.putKey(json, "to", change.to());
             json.put("first_slot", change.slots().first())

@@ -1,5 +1,6 @@
 package io.aitta.api.grpc;
 
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -7,13 +8,19 @@ import com.google.protobuf.Message;
 import io.aitta.api.scan.KeyText;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.GetRequest;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KeyRange;
+import io.aitta.proto.v1.RangeCondition;
+import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -32,6 +39,7 @@ final class RequestKeys {
             "RequestHeader.request_id",
             "RequestHeader.snapshot",
             "lease",
+            "RangeCondition.digest",
             "Session.client_id",
             "HashField.name",
             "CollectionElement.items",
@@ -43,22 +51,35 @@ final class RequestKeys {
             "BrowseKeysRequest.after",
             "BrowseElementsRequest.after");
 
-    /** The parts of a write that only read their key. */
-    private static final Set<Descriptor> READS =
-            Set.of(Compare.getDescriptor(), TransactionOperation.Get.getDescriptor());
+    /** The parts of a write that only read their key or their range. */
+    private static final Set<Descriptor> READS = Set.of(
+            Compare.getDescriptor(),
+            RangeCondition.getDescriptor(),
+            TransactionOperation.Get.getDescriptor(),
+            TransactionOperation.Scan.getDescriptor(),
+            TransactionOperation.Count.getDescriptor());
 
-    /** @param nested the fields with keys in this field's message; empty if this field itself holds keys */
+    /** The requests that name no key. A lease belongs to whoever knows its id, and a write attaches only the writer's keys. */
+    private static final Set<Descriptor> WITHOUT_KEYS = Set.of(
+            GrantLeaseRequest.getDescriptor(), KeepAliveRequest.getDescriptor(), RevokeLeaseRequest.getDescriptor());
+
+    private static final FieldDescriptor COMPARED_RANGE =
+            Compare.getDescriptor().findFieldByNumber(Compare.RANGE_CONDITION_FIELD_NUMBER);
+
+    /** @param nested the fields with keys in this field's message; empty if this field itself holds keys or a range */
     private record KeyField(FieldDescriptor field, boolean isRead, List<KeyField> nested) {}
 
     private final List<String> unknownFields = new ArrayList<>();
     private final List<KeyField> keyFields;
     private final boolean namesOneKey;
+    private final boolean needsNoKey;
 
     /** The field that selects many keys: a {@code KeyRange} or a prefix. Null if requests name each of their keys. */
     private @Nullable FieldDescriptor selection;
 
     RequestKeys(Descriptor request) {
         keyFields = keyFieldsOf(request, true);
+        needsNoKey = WITHOUT_KEYS.contains(request);
         namesOneKey =
                 keyFields.size() == 1 && keyFields.get(0).field().getName().equals("key");
     }
@@ -75,6 +96,8 @@ final class RequestKeys {
                     : isText && field.getName().equals("prefix");
             if (selects && isRequest && selection == null && !field.isRepeated()) {
                 selection = field;
+            } else if (selects && isMessage) {
+                found.add(new KeyField(field, READS.contains(type), List.of()));
             } else if (isMessage) {
                 var nested = keyFieldsOf(field.getMessageType(), false);
                 if (!nested.isEmpty()) {
@@ -91,7 +114,7 @@ final class RequestKeys {
 
     /** Whether a request can use no other keys than those that this class finds. */
     boolean isComplete() {
-        return unknownFields.isEmpty() && (selection != null || !keyFields.isEmpty());
+        return unknownFields.isEmpty() && (selection != null || !keyFields.isEmpty() || needsNoKey);
     }
 
     boolean selectsMany() {
@@ -109,17 +132,21 @@ final class RequestKeys {
             return;
         }
         if (selection != null && !isReplaced(selection, request)) {
-            KeyPrefixes granted = caller.requireKeys(role, table);
-            try {
-                caller.require(role, table, spanOf(selection, request).commonPrefix());
-            } catch (AccessDenied denied) {
-                throw denied.withAdvice("give a prefix that begins with one of " + granted);
-            }
+            requireSpan(spanOf(selection, request), caller, role, table);
         } else if (!namesOneKey) {
             // The request may have no keys, or only keys that it reads.
             caller.requireKeys(role, table);
         }
         requireEach(keyFields, request, caller, role, table);
+    }
+
+    private static void requireSpan(KeySpan span, Principal caller, Role role, String table) {
+        KeyPrefixes granted = caller.requireKeys(role, table);
+        try {
+            caller.require(role, table, span.commonPrefix());
+        } catch (AccessDenied denied) {
+            throw denied.withAdvice("give a prefix that begins with one of " + granted);
+        }
     }
 
     private static void requireEach(List<KeyField> fields, Message message, Principal caller, Role role, String table) {
@@ -135,15 +162,28 @@ final class RequestKeys {
                     continue;
                 }
             }
+            if (isUnusedInCompare(field, message)) {
+                continue;
+            }
             Object content = message.getField(field);
             for (Object value : field.isRepeated() ? (List<?>) content : List.of(content)) {
-                if (key.nested().isEmpty()) {
-                    caller.require(key.isRead() ? Role.READ_ONLY : role, table, bytesOf(field, value));
-                } else {
+                Role needed = key.isRead() ? Role.READ_ONLY : role;
+                if (!key.nested().isEmpty()) {
                     requireEach(key.nested(), (Message) value, caller, role, table);
+                } else if (value instanceof Message range) {
+                    requireSpan(TaggedSpan.of(typed(range)).span(), caller, needed, table);
+                } else {
+                    caller.require(needed, table, bytesOf(field, value));
                 }
             }
         }
+    }
+
+    /** A compare has a key or a range condition. If it has neither, its empty key counts. */
+    private static boolean isUnusedInCompare(FieldDescriptor field, Message message) {
+        return field.getContainingType().equals(Compare.getDescriptor())
+                && !message.hasField(field)
+                && (field.equals(COMPARED_RANGE) || message.hasField(COMPARED_RANGE));
     }
 
     /** Whether another field of the same oneof is set. If none is set, all of them count, with their empty values. */
@@ -178,23 +218,44 @@ final class RequestKeys {
         return request.toBuilder().setField(selection, value).build();
     }
 
-    /** Whether the keys that a request selects share neither a prefix nor a hash tag, so that they may be the whole table. */
+    /** Whether the keys that a request selects may be the whole table. */
     boolean maySelectAll(Message request) {
-        return selection == null
-                || spanOf(selection, request).commonPrefix().isEmpty()
-                        && rangeOf(selection, request).getTag().isEmpty();
+        return selection == null || mayBeAll(rangeOf(selection, request));
+    }
+
+    /** Whether a request is a transaction that deletes a range which may be the whole table. */
+    static boolean mayDeleteAll(Message request) {
+        if (!request.getDescriptorForType().equals(TransactionRequest.getDescriptor())) {
+            return false;
+        }
+        var transaction = request instanceof TransactionRequest generated
+                ? generated
+                : TransactionRequest.newBuilder().mergeFrom(request).build();
+        return Iterables.any(
+                Iterables.concat(transaction.getThenOperationsList(), transaction.getElseOperationsList()),
+                operation -> operation.hasDeleteRange()
+                        && mayBeAll(operation.getDeleteRange().getRange()));
+    }
+
+    /** Whether the keys of a range share neither a prefix nor a hash tag. */
+    private static boolean mayBeAll(KeyRange range) {
+        return TaggedSpan.of(range).span().commonPrefix().isEmpty()
+                && range.getTag().isEmpty();
     }
 
     private static KeySpan spanOf(FieldDescriptor selection, Message request) {
-        KeyRange range = rangeOf(selection, request);
-        return KeySpan.ofPrefix(range.getPrefix()).intersection(new KeySpan(range.getStart(), range.getEnd()));
+        return TaggedSpan.of(rangeOf(selection, request)).span();
     }
 
     private static KeyRange rangeOf(FieldDescriptor selection, Message request) {
         Object value = request.getField(selection);
         return value instanceof Message range
-                ? KeyRange.newBuilder().mergeFrom(range).build()
+                ? typed(range)
                 : KeyRange.newBuilder().setPrefix(bytesOf(selection, value)).build();
+    }
+
+    private static KeyRange typed(Message range) {
+        return KeyRange.newBuilder().mergeFrom(range).build();
     }
 
     /** The key browser has its keys as text. */

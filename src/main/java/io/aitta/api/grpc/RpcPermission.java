@@ -92,7 +92,7 @@ public final class RpcPermission {
         } else {
             keys.require(caller, needed(), named, request);
         }
-        if (mayFlush && (keys == null || keys.maySelectAll(request))) {
+        if (mayFlush && (keys == null || keys.maySelectAll(request)) || RequestKeys.mayDeleteAll(request)) {
             caller.requireFlush(named);
         }
     }

@@ -9,6 +9,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.google.api.AnnotationsProto;
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -242,7 +243,7 @@ class GrantMatrixTest {
                         .await()
                         .keys())
                 .isEqualTo(1);
-        for (String method : List.of("Scan", "ScanPage", "Count", "Watch", "BrowseKeys")) {
+        for (String method : List.of("Scan", "ScanPage", "Count", "Watch", "BrowseKeys", "TakeSnapshot")) {
             assertThat(send(twoPrefixes, method, of))
                     .allSatisfy(reply -> assertThat(reply.text())
                             .contains("lacks the grant 'read-only:" + table + "'", "one of [cart:, view:]"));
@@ -263,6 +264,29 @@ class GrantMatrixTest {
                 .allMatch(reply -> reply.reason().equals("OK"));
         assertThat(send(twoPrefixes, "Transaction", reads + " else_operations {delete {key: 'view:a'}}"))
                 .allMatch(Reply::isDenied);
+    }
+
+    @Test
+    void aTransactionNeedsOnlyToReadTheRangesThatItDoesNotDelete() throws Exception {
+        var reads = List.of(
+                "compares {range_condition {%s empty: true}}",
+                "then_operations {scan {%s}}", "else_operations {count {%s}}");
+        String deletion = "then_operations {delete_range {%s}}";
+        String view = "range {prefix: 'view:'}";
+        for (String part : reads) {
+            assertThat(send(twoPrefixes, "Transaction", "table: 'split' " + part.formatted(view)))
+                    .allMatch(reply -> reply.reason().equals("OK"));
+        }
+        assertThat(send(twoPrefixes, "Transaction", "table: 'split' " + deletion.formatted(view)))
+                .allMatch(Reply::isDenied);
+        // Unlike a scan, a range in a transaction is not narrowed: "empty" would be true of a part only.
+        for (String part : Iterables.concat(reads, List.of(deletion))) {
+            for (String range :
+                    List.of("", "range {}", "range {prefix: 'cart'}", "range {tag: 't'}", "range {start: 'cart:'}")) {
+                assertThat(send(cart, "Transaction", "table: 'split' " + part.formatted(range)))
+                        .allMatch(Reply::isDenied);
+            }
+        }
     }
 
     @Test
@@ -373,6 +397,7 @@ class GrantMatrixTest {
                 Map.entry("Flush", ""),
                 Map.entry("DeleteRange", "range {start: '\\0'}"),
                 Map.entry("DeleteRange", "range {start: 'a' end: 'z'}"),
+                Map.entry("Transaction", "else_operations {delete_range {range {start: 'a' end: 'z'}}}"),
                 Map.entry("DeleteRange", "range {end: '\\377'}"));
         for (var request : requests) {
             assertThat(send(writer, request.getKey(), "table: 'one' " + request.getValue()))
@@ -384,6 +409,11 @@ class GrantMatrixTest {
         }
         for (String range : List.of("prefix: 'x'", "tag: 'x'", "start: '2025' end: '2026'")) {
             assertThat(send(writer, "DeleteRange", "table: 'one' range {" + range + "}"))
+                    .allMatch(reply -> reply.reason().equals("OK"));
+            assertThat(send(
+                            writer,
+                            "Transaction",
+                            "table: 'one' then_operations {delete_range {range {" + range + "}}}"))
                     .allMatch(reply -> reply.reason().equals("OK"));
         }
     }
@@ -429,9 +459,11 @@ class GrantMatrixTest {
         for (var method : AnyPort.METHODS) {
             var role = ProtoOptions.get(method, OptionsProto.access).getRole().name();
             boolean isAllowed = role.equals("ROLE_MONITOR") || role.equals("ROLE_ANY_TOKEN");
+            // Only the reader who has taken a snapshot knows its id.
             boolean changesNothing =
                     ProtoOptions.get(method, AnnotationsProto.http).hasGet()
-                            || List.of("WatchTopology", "GetTime", "Pipeline").contains(method.getName());
+                            || List.of("WatchTopology", "GetTime", "Pipeline", "CloseSnapshot")
+                                    .contains(method.getName());
             assertThat(!isAllowed || changesNothing).as(method.getName()).isTrue();
             for (String table : List.of("", "split")) {
                 if (method.getName().equals("Execute") || !isAllowed && table.isEmpty()) {
@@ -634,7 +666,7 @@ class GrantMatrixTest {
                     && (field.isRepeated()
                             || oneof != null
                             || List.of("range", "claim").contains(name)
-                            || type.getName().equals("Compare"))) {
+                            || type.getName().equals("Compare") && name.equals("condition"))) {
                 put(message, field, valid(field.getMessageType(), given));
             }
         }
@@ -670,7 +702,7 @@ class GrantMatrixTest {
         } else {
             var nested = !field.isRepeated() && message.hasField(field)
                     ? (Message) message.getField(field)
-                    : valid(field.getMessageType(), Map.of("key", "cart:nested"));
+                    : valid(field.getMessageType(), Map.of("key", "cart:nested", "prefix", "cart:nested"));
             put(changed, field, with(nested, path.subList(1, path.size()), value));
         }
         return changed.build();

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
@@ -30,6 +31,9 @@ public interface CommandTable {
 
     /** The keys among a command's arguments. */
     List<ByteString> keysOf(RedisCommand command);
+
+    /** See {@link io.aitta.kv.types.CollectionCodec#length}. */
+    long lengthOf(Value header);
 
     /** Whether a command never writes. */
     boolean isRead(RedisCommand command);

@@ -95,9 +95,15 @@ public final class DividedRead {
         return (found.hasPacked() ? outcome.setPacked(found.getPacked()) : outcome).build();
     }
 
-    /** @param operation a gRPC transaction with keys that {@linkplain Operations#onlyReads only reads} */
-    public static DividedRead ofTransaction(Operation operation, SlotMap slots) {
+    /**
+     * @param operation a gRPC transaction that {@linkplain Operations#onlyReads only reads}
+     * @return null if it has a range, which only locks protect against phantoms
+     */
+    public static @Nullable DividedRead ofTransaction(Operation operation, SlotMap slots) {
         var request = operation.getTransaction();
+        if (!Transactions.ranges(request).isEmpty()) {
+            return null;
+        }
         var keys = Transactions.WRITE.keys(request).stream().distinct().toList();
         var needBytes = Transactions.keysWithReadValues(request);
         return new DividedRead(
@@ -114,7 +120,8 @@ public final class DividedRead {
                     var view = new ReadView(key -> Optional.ofNullable(values.get(key)), millis);
                     try {
                         return Outcome.newBuilder()
-                                .setTransaction(Transactions.run(new KeyWrites(view, operation.getTable()), request))
+                                .setTransaction(
+                                        Transactions.run(new KeyWrites(view, operation.getTable(), null), request))
                                 .build();
                     } catch (Rejected rejected) {
                         return rejected.outcome();

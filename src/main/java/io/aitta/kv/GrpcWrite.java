@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
 import java.util.List;
@@ -38,6 +39,8 @@ public final class GrpcWrite<Q extends Message> {
         void fieldName(ByteString name, String field);
 
         void condition(Condition condition, String field);
+
+        void range(KeyRange range, String field);
 
         void timeToLive(long millis, String field);
 
@@ -205,7 +208,8 @@ public final class GrpcWrite<Q extends Message> {
                 (operation, commands) -> adds.test(request(operation)),
                 (operation, commands) -> !keys(request(operation)).contains(ByteString.EMPTY),
                 (operation, commands, keySpace, outcome) -> outcome.setField(
-                        inOutcome, action.run(new KeyWrites(keySpace, operation.getTable()), request(operation))));
+                        inOutcome,
+                        action.run(new KeyWrites(keySpace, operation.getTable(), commands), request(operation))));
     }
 
     @SuppressWarnings("unchecked")

@@ -32,12 +32,16 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The writes of the gRPC API that go to one partition. Each is an entry in {@link #ALL}, and a function from its request
  * to its response, without the header. Expired keys are treated as missing.
+ *
+ * @param commands null in a view of values, which has no ranges
  */
-record KeyWrites(KeySpace keys, TableSettings table) {
+record KeyWrites(
+        KeySpace keys, TableSettings table, @Nullable CommandTable commands) {
     static final List<GrpcWrite<?>> ALL = List.of(
             ofKey(SetRequest.getDefaultInstance(), GROW, KeyWrites::checkSet, KeyWrites::set)
                     .ifFast(set -> SetResponse.newBuilder()

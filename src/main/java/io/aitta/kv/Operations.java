@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.common.base.Ascii;
+import com.google.common.collect.Iterables;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
@@ -35,6 +36,9 @@ import org.jspecify.annotations.Nullable;
  * operation: the operations of a request with many keys need stamps that differ in {@code item}.
  */
 public final class Operations {
+    /** See {@link #slotsOf}. */
+    public static final int EVERY_SLOT = -1;
+
     private Operations() {}
 
     /** Stores a value that never expires. */
@@ -214,12 +218,16 @@ public final class Operations {
                         : redis.getCommands(0).getArguments(0).toStringUtf8());
     }
 
-    /** The distinct slots of the keys that an operation declares, in ascending order. */
+    /**
+     * The distinct slots of the keys that an operation declares, in ascending order; only {@link #EVERY_SLOT} if it
+     * {@link #hasWideRange}.
+     */
     public static int[] slotsOf(byte[] encoded, CommandTable commands) {
-        return OperationType.decode(encoded, commands)
-                .map(operation -> keysOf(operation, commands))
-                .orElse(List.of())
-                .stream()
+        var operation = OperationType.decode(encoded, commands).orElse(Operation.getDefaultInstance());
+        if (hasWideRange(operation)) {
+            return new int[] {EVERY_SLOT};
+        }
+        return keysOf(operation, commands).stream()
                 .mapToInt(key -> KeyHash.slotOf(key.toByteArray()))
                 .sorted()
                 .distinct()
@@ -234,6 +242,16 @@ public final class Operations {
     /** Whether an operation is a gRPC transaction that cannot write, whichever of its branches runs. */
     public static boolean onlyReads(OperationOrBuilder operation) {
         return operation.hasTransaction() && Transactions.onlyReads(operation.getTransaction());
+    }
+
+    /** The ranges that an operation declares. Only a gRPC transaction has any. */
+    public static List<RangeUse> rangesOf(OperationOrBuilder operation) {
+        return operation.hasTransaction() ? Transactions.ranges(operation.getTransaction()) : List.of();
+    }
+
+    /** Whether an operation needs all slots, whatever keys it declares. */
+    public static boolean hasWideRange(OperationOrBuilder operation) {
+        return Iterables.any(rangesOf(operation), RangeUse::isWide);
     }
 
     public static boolean hasScript(Operation operation) {

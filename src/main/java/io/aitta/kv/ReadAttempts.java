@@ -91,7 +91,7 @@ public final class ReadAttempts {
         if (operation.hasRedis()) {
             commands.run(operation, keys, outcome);
         } else {
-            var writes = new KeyWrites(keys, operation.getTable());
+            var writes = new KeyWrites(keys, operation.getTable(), commands);
             outcome.setTransaction(Transactions.run(writes, operation.getTransaction()));
         }
         return outcome.build();

@@ -3,10 +3,16 @@ package io.aitta.kv;
 import com.google.common.base.Ascii;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RangeDigest;
+import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
+import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
@@ -19,7 +25,7 @@ import java.util.Set;
 /**
  * A transaction of the gRPC API runs first its comparisons, then its operations. Each operation sees the writes of the
  * earlier ones, and all written keys get the same version. If one operation is rejected, the whole transaction is
- * rejected.
+ * rejected. {@link TransactionRanges} has the parts that concern ranges.
  */
 final class Transactions {
     static final GrpcWrite<TransactionRequest> WRITE = new GrpcWrite<>(
@@ -34,11 +40,30 @@ final class Transactions {
 
     private Transactions() {}
 
+    /** Each range is represented by its {@linkplain RangeUse#anchor anchor}. */
     private static List<ByteString> keys(TransactionRequest request) {
         var keys = new ArrayList<ByteString>();
-        request.getComparesList().forEach(compare -> keys.add(compare.getKey()));
+        request.getComparesList()
+                .forEach(compare -> keys.add(
+                        compare.hasRangeCondition()
+                                ? RangeUse.of(compare.getRangeCondition()).anchor()
+                                : compare.getKey()));
         operations(request).forEach(operation -> keys.add(keyOf(operation)));
         return keys;
+    }
+
+    /** The ranges of the compares and of both branches. */
+    static List<RangeUse> ranges(TransactionRequest request) {
+        var ranges = new ArrayList<RangeUse>(0);
+        for (var compare : request.getComparesList()) {
+            if (compare.hasRangeCondition()) {
+                ranges.add(RangeUse.of(compare.getRangeCondition()));
+            }
+        }
+        for (var operation : operations(request)) {
+            RangeUse.of(operation).ifPresent(ranges::add);
+        }
+        return ranges;
     }
 
     private static Iterable<TransactionOperation> operations(TransactionRequest request) {
@@ -55,12 +80,14 @@ final class Transactions {
             case EXPIRE -> operation.getExpire().getKey();
             case PERSIST -> operation.getPersist().getKey();
             case GET -> operation.getGet().getKey();
-            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> ByteString.EMPTY;
+            case SCAN, COUNT, DELETE_RANGE ->
+                RangeUse.of(operation).orElseThrow().anchor();
+            case KIND_NOT_SET -> ByteString.EMPTY;
         };
     }
 
     static boolean onlyReads(TransactionRequest request) {
-        return Iterables.all(operations(request), TransactionOperation::hasGet);
+        return Iterables.all(operations(request), read -> read.hasGet() || read.hasScan() || read.hasCount());
     }
 
     /** The keys of which a transaction that only reads needs more than the version. */
@@ -82,14 +109,64 @@ final class Transactions {
                 + request.getThenOperationsCount()
                 + request.getElseOperationsCount());
         for (int i = 0; i < request.getComparesCount(); i++) {
-            checks.condition(request.getCompares(i).getCondition(), "compares[" + i + "].condition");
-            checks.key(request.getCompares(i).getKey(), "compares[" + i + "].key");
+            checkCompare(request.getCompares(i), "compares[" + i + "]", checks);
         }
         for (int i = 0; i < request.getThenOperationsCount(); i++) {
             checkOperation(request.getThenOperations(i), "then_operations[" + i + "]", checks);
         }
         for (int i = 0; i < request.getElseOperationsCount(); i++) {
             checkOperation(request.getElseOperations(i), "else_operations[" + i + "]", checks);
+        }
+        var ranges = ranges(request);
+        if (ranges.size() > TransactionRanges.MAX_WIDE_RANGES
+                && ranges.stream().filter(RangeUse::isWide).count() > TransactionRanges.MAX_WIDE_RANGES) {
+            checks.reject(
+                    ErrorReason.BAD_TRANSACTION,
+                    "compares",
+                    "a transaction has at most " + TransactionRanges.MAX_WIDE_RANGES
+                            + " ranges that are not within one hash tag,"
+                            + " in its compares and operations together; use fewer and wider ranges, or larger pages");
+        }
+    }
+
+    private static void checkCompare(Compare compare, String place, Checks checks) {
+        if (!compare.hasRangeCondition()) {
+            checks.condition(compare.getCondition(), place + ".condition");
+            checks.key(compare.getKey(), place + ".key");
+            return;
+        }
+        var condition = compare.getRangeCondition();
+        String field = place + ".range_condition";
+        checkRange(condition.getRange(), field, checks);
+        if (!compare.getKey().isEmpty() || compare.hasCondition()) {
+            checks.reject(
+                    ErrorReason.BAD_CONDITION,
+                    place,
+                    "a compare has a key with a condition, or a range condition, not both");
+        } else if (!condition.hasEmpty() && !condition.hasDigest()) {
+            checks.reject(ErrorReason.BAD_CONDITION, field, "a range condition has one of empty and digest");
+        } else if (condition.hasDigest() && condition.getDigest().size() != RangeDigest.BYTES) {
+            checks.reject(
+                    ErrorReason.BAD_CONDITION,
+                    field + ".digest",
+                    "a digest has " + RangeDigest.BYTES + " bytes; take the compare from a scan with with_condition");
+        }
+    }
+
+    /** @param place of the message that has the range */
+    private static void checkRange(KeyRange range, String place, Checks checks) {
+        checks.feature(Feature.RANGES, place);
+        checks.range(range, place + ".range");
+    }
+
+    private static void checkDeletion(KeyRange range, String place, Checks checks) {
+        checkRange(range, place, checks);
+        var keys = TaggedSpan.of(range);
+        if (keys.tag() == null && keys.span().equals(KeySpan.ALL)) {
+            checks.reject(
+                    ErrorReason.BAD_RANGE,
+                    place + ".range",
+                    "an empty range is the whole table; use Flush to remove all of its keys");
         }
     }
 
@@ -101,27 +178,43 @@ final class Transactions {
             case APPEND -> checks.value(operation.getAppend().getValue(), field + ".value");
             case EXPIRE ->
                 checks.timeToLive(operation.getExpire().getTimeToLiveMillis(), field + ".time_to_live_millis");
+            case SCAN -> checkRange(operation.getScan().getRange(), field, checks);
+            case COUNT -> checkRange(operation.getCount().getRange(), field, checks);
+            case DELETE_RANGE -> checkDeletion(operation.getDeleteRange().getRange(), field, checks);
             case KIND_NOT_SET ->
                 checks.reject(
                         ErrorReason.BAD_TRANSACTION,
                         place,
                         place + " has no operation; it must be one of get, set, delete, append, increment,"
-                                + " expire and persist");
+                                + " expire, persist, scan, count and delete_range");
         }
-        checks.key(keyOf(operation), field + ".key");
+        if (RangeUse.of(operation).isEmpty()) {
+            checks.key(keyOf(operation), field + ".key");
+        }
     }
 
     static TransactionResponse run(KeyWrites writes, TransactionRequest request) throws Rejected {
         var keys = writes.keys();
+        var ranges = new TransactionRanges(writes);
         boolean succeeded = true;
         for (var compare : request.getComparesList()) {
-            succeeded &= writes.holds(compare.getCondition(), compare.getKey());
+            // A range is not read if an earlier compare has failed already.
+            succeeded &= compare.hasRangeCondition()
+                    ? succeeded && ranges.holds(compare.getRangeCondition())
+                    : writes.holds(compare.getCondition(), compare.getKey());
         }
         var response = TransactionResponse.newBuilder().setSucceeded(succeeded);
         long resultBytes = 0;
         for (var operation : succeeded ? request.getThenOperationsList() : request.getElseOperationsList()) {
             try {
-                var result = runOperation(writes, operation);
+                var result = switch (operation.getKindCase()) {
+                    case SCAN -> ranges.scan(operation.getScan());
+                    case COUNT -> ranges.count(operation.getCount().getRange());
+                    case DELETE_RANGE ->
+                        ranges.delete(operation.getDeleteRange().getRange());
+                    case GET, SET, DELETE, APPEND, INCREMENT, EXPIRE, PERSIST, KIND_NOT_SET ->
+                        runOnKey(writes, operation);
+                };
                 resultBytes += result.getSerializedSize();
                 if (resultBytes > KeySpace.maxBytes(writes.table())) {
                     throw Rejected.resultsTooLarge(KeySpace.maxBytes(writes.table()));
@@ -136,7 +229,7 @@ final class Transactions {
         return response.setVersion(keys.hasWritten() ? keys.version() : 0).build();
     }
 
-    private static TransactionResult runOperation(KeyWrites writes, TransactionOperation operation) throws Rejected {
+    private static TransactionResult runOnKey(KeyWrites writes, TransactionOperation operation) throws Rejected {
         var keys = writes.keys();
         var key = keyOf(operation);
         var result = TransactionResult.newBuilder().setExisted(keys.get(key).isPresent());
@@ -160,7 +253,7 @@ final class Transactions {
                 result.setNumber(writes.increment(key, operation.getIncrement().getAmount()));
             case EXPIRE -> keys.expire(key, keys.expiresAt(operation.getExpire().getTimeToLiveMillis()));
             case PERSIST -> keys.expire(key, 0);
-            case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
+            case SCAN, COUNT, DELETE_RANGE, KIND_NOT_SET -> throw new AssertionError("the operation has no key");
         }
         return result.setVersion(keys.versionOf(key)).build();
     }

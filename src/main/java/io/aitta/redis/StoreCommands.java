@@ -6,6 +6,7 @@ import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
@@ -15,6 +16,7 @@ import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.redis.codec.ElementCodec;
 import io.aitta.redis.commands.DataCommand;
 import io.aitta.redis.commands.Replies;
 import io.aitta.redis.commands.ReplyPacker;
@@ -35,6 +37,11 @@ final class StoreCommands implements CommandTable {
     @Override
     public List<ByteString> keysOf(RedisCommand command) {
         return DataCommands.keysOf(command);
+    }
+
+    @Override
+    public long lengthOf(Value header) {
+        return ElementCodec.length(header);
     }
 
     @Override

@@ -8,6 +8,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.TableRoutes;
 import io.aitta.common.Feature;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.KeySlots;
@@ -17,6 +18,7 @@ import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ResponseHeader;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -34,8 +36,8 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         TableRoutes table = validator.writable(write.table(request), header, routing.now());
         write.check(request, new Checks(validator, table));
         var keys = write.keys(request);
-        var slots = KeySlots.of(keys);
         var operation = write.operation(request).setTable(validator.settings(table));
+        var slots = Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
         if (!Operations.onlyReads(operation)) {
             IdempotencyKey.of(request, header, table, call).addTo(operation, keys.get(0));
         }
@@ -81,6 +83,11 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         @Override
         public void condition(Condition condition, String field) {
             validator.condition(condition, field, table);
+        }
+
+        @Override
+        public void range(KeyRange range, String field) {
+            var _ = new RangeValidator(field, validator.limits().maxKeyBytes()).resolve(range);
         }
 
         @Override

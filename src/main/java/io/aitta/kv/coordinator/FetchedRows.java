@@ -1,7 +1,9 @@
 package io.aitta.kv.coordinator;
 
+import com.google.common.collect.Sets;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +44,9 @@ final class FetchedRows {
      */
     private final TreeMap<byte[], byte[]> ranges = new TreeMap<>(ORDER);
 
+    /** Those of the {@link #rows} that may lack the bytes of their string. A visit gets them, but {@link #get} does not. */
+    private final Set<byte[]> withoutBytes = Sets.newIdentityHashSet();
+
     private long heapBytes;
     private long capacityBytes = MIN_CAPACITY_BYTES;
 
@@ -66,13 +71,25 @@ final class FetchedRows {
         if (isFull()) {
             rows = new TreeMap<>(ORDER);
             ranges.clear();
+            withoutBytes.clear();
             heapBytes = 0;
         }
     }
 
     void put(byte[] key, byte[] rowOrAbsent) {
-        if (rows.put(key, rowOrAbsent) == null) {
+        byte[] old = rows.put(key, rowOrAbsent);
+        if (old == null) {
             heapBytes += key.length + rowOrAbsent.length + ROW_OVERHEAD;
+        } else if (withoutBytes.remove(old)) {
+            heapBytes += rowOrAbsent.length - old.length;
+        }
+    }
+
+    /** Adds a key's row that may lack the bytes of its string, unless the row is known. */
+    void putWithoutBytes(byte[] key, byte[] row) {
+        if (rows.putIfAbsent(key, row) == null) {
+            heapBytes += key.length + row.length + ROW_OVERHEAD;
+            withoutBytes.add(row);
         }
     }
 
@@ -90,7 +107,10 @@ final class FetchedRows {
     /** The row, {@link #ABSENT}, or null if that is not known. */
     byte @Nullable [] get(byte[] key) {
         byte[] row = rows.get(key);
-        return row == null && isInKnownRange(key) ? ABSENT : row;
+        if (row == null) {
+            return isInKnownRange(key) ? ABSENT : null;
+        }
+        return !withoutBytes.isEmpty() && withoutBytes.contains(row) ? null : row;
     }
 
     private boolean isInKnownRange(byte[] key) {

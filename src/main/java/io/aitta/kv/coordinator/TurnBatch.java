@@ -48,6 +48,7 @@ final class TurnBatch {
                 declared.put(new Position(request, position), decoded);
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);
+                    operation.ranges().forEach(rows::prefetch);
                     rows.fetched.raiseCapacity(Operations.maxBytes(operation.operation()));
                 });
             }

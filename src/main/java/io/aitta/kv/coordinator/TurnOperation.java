@@ -3,6 +3,7 @@ package io.aitta.kv.coordinator;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
+import io.aitta.kv.RangeUse;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
@@ -15,7 +16,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An operation at the coordinator, with what it declares: its keys, its watched keys and its write session.
+ * An operation at the coordinator, with what it declares: its keys, its ranges, its watched keys and its write session.
  *
  * @param keys the declared keys, without the watched ones
  * @param session the operation's place in its client's write session, without an outcome; null if it has none
@@ -24,6 +25,7 @@ record TurnOperation(
         Operation operation,
         CommandTable commands,
         List<ByteString> keys,
+        List<RangeUse> ranges,
         @Nullable SessionRecord session) {
 
     /** Empty if the bytes are not an operation that a coordinator takes. */
@@ -31,7 +33,11 @@ record TurnOperation(
         return Operations.decode(encoded, commands)
                 .filter(operation -> !operation.hasPoll() && !operation.hasLock())
                 .map(operation -> new TurnOperation(
-                        operation, commands, Operations.keysOf(operation, commands), sessionOf(operation, commands)));
+                        operation,
+                        commands,
+                        Operations.keysOf(operation, commands),
+                        Operations.rangesOf(operation),
+                        sessionOf(operation, commands)));
     }
 
     /** Whether a single partition would serve the operation as a read, which may read any number of bytes. */
@@ -70,6 +76,9 @@ record TurnOperation(
         boolean isMet = !operation.hasSlots() || rows.needSlots(SlotRanges.decode(operation.getSlots()));
         for (var key : keys) {
             isMet &= rows.needKey(key);
+        }
+        for (var range : ranges) {
+            isMet &= rows.needSlots(range.keys().slots());
         }
         for (var watched : operation.getRedis().getWatchedList()) {
             isMet &= rows.needWatch(watched);

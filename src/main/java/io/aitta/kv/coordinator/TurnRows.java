@@ -3,9 +3,11 @@ package io.aitta.kv.coordinator;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.RangeUse;
 import io.aitta.kv.coordinator.TurnMessage.LockResponse;
 import io.aitta.kv.coordinator.TurnMessage.ReadRows;
 import io.aitta.kv.rows.KeySpan;
@@ -42,6 +44,9 @@ final class TurnRows {
      */
     record Unavailable(int partition, long sinceNanos, String why) {}
 
+    /** A turn takes no further operation once the ranges of its operations take this many seeks: 64 in every bucket. */
+    private static final int MAX_PREFETCHED_RANGES = 16_384;
+
     private final Participants participants;
 
     /** The table's partitions. They are fixed for the turn, because a partition does not split while it holds locks. */
@@ -54,6 +59,7 @@ final class TurnRows {
     private final BitSet used = new BitSet();
 
     private @Nullable Unavailable unavailable;
+    private int prefetchedRanges;
 
     TurnRows(Participants participants) {
         this.participants = participants;
@@ -101,6 +107,23 @@ final class TurnRows {
         return isMet;
     }
 
+    /** Asks for the rows that an operation will probably read of a range. The caller must need the range's slots. */
+    void prefetch(RangeUse range) {
+        var slots = range.keys().slots();
+        var span = range.keys().span();
+        for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
+            byte[] from = RowLayout.valuesStart(bucket, span);
+            var rows = new WantedRows.Range(
+                    UnsafeByteOperations.unsafeWrap(from),
+                    UnsafeByteOperations.unsafeWrap(RowLayout.valuesEnd(bucket, span)),
+                    range.reverse(),
+                    range.rowsPerBucket(),
+                    Long.MAX_VALUE,
+                    !range.needsBytes());
+            prefetchedRanges += holdingOfRow(from).wantedRows.add(rows) ? 1 : 0;
+        }
+    }
+
     /** Needs the lock of a watched key, and its partition's comparison: see {@link #hasChanged}. */
     boolean needWatch(WatchedKey watched) {
         var lockSet = lockSetOf(watched.getKey());
@@ -134,14 +157,14 @@ final class TurnRows {
         return isMet;
     }
 
-    /** Whether further operations should be left to the next turn, so that no partition is locked as a whole. */
+    /** Whether further operations should be left to the next turn, so that no partition is locked as a whole, or for long. */
     boolean hasManyKeys() {
         for (var lockSet : lockSets.values()) {
             if (lockSet.hasManyKeys()) {
                 return true;
             }
         }
-        return false;
+        return prefetchedRanges >= MAX_PREFETCHED_RANGES;
     }
 
     /** Whether some lock is needed that {@link #proceed} has not obtained yet. */

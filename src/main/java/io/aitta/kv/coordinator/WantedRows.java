@@ -31,8 +31,16 @@ final class WantedRows {
     /** A request takes no further key once its keys have this size, and likewise for the bounds of its ranges. */
     private static final int MAX_LIST_BYTES = SizeLimits.MESSAGE / 2;
 
-    /** The beginning of a range, up to a number of rows or of bytes, whichever is reached first. */
-    record Range(ByteString from, ByteString to, boolean reverse, int rows, long bytes) {
+    /**
+     * The beginning of a range, up to a number of rows or of bytes, whichever is reached first.
+     *
+     * @param omitsBytes only for the rows of keys: whether strings may come without their bytes
+     */
+    record Range(ByteString from, ByteString to, boolean reverse, int rows, long bytes, boolean omitsBytes) {
+        Range(ByteString from, ByteString to, boolean reverse, int rows, long bytes) {
+            this(from, to, reverse, rows, bytes, false);
+        }
+
         /** The first rows of a range, as far as they fit into one response. Empty if the range is. */
         static Optional<Range> of(byte[] from, byte[] to, boolean reverse, int rows) {
             return Arrays.compareUnsigned(from, to) >= 0
@@ -46,7 +54,7 @@ final class WantedRows {
         }
 
         Range inOneResponse() {
-            return new Range(from, to, reverse, rows, 0);
+            return new Range(from, to, reverse, rows, 0, omitsBytes);
         }
     }
 
@@ -62,6 +70,7 @@ final class WantedRows {
                         .setFrom(range.from)
                         .setTo(range.to)
                         .setReverse(range.reverse)
+                        .setOmitsBytes(range.omitsBytes)
                         .setLimit(range.rows));
             }
             return request.build();
@@ -83,7 +92,7 @@ final class WantedRows {
     /** Wants more rows of a wanted range, whatever their size. */
     void extend(Range range, int rows) {
         ranges.remove(range);
-        ranges.add(new Range(range.from, range.to, range.reverse, rows, Long.MAX_VALUE));
+        ranges.add(new Range(range.from, range.to, range.reverse, rows, Long.MAX_VALUE, range.omitsBytes));
     }
 
     int size() {
@@ -164,7 +173,11 @@ final class WantedRows {
     private void receive(Range range, Rows.Run run, FetchedRows fetched) {
         long bytes = 0;
         for (var row : run.getRowsList()) {
-            fetched.put(row.getKey().toByteArray(), row.getRow().toByteArray());
+            if (range.omitsBytes) {
+                fetched.putWithoutBytes(row.getKey().toByteArray(), row.getRow().toByteArray());
+            } else {
+                fetched.put(row.getKey().toByteArray(), row.getRow().toByteArray());
+            }
             bytes += row.getKey().size() + row.getRow().size();
         }
         if (run.getIsComplete()) {
@@ -179,7 +192,8 @@ final class WantedRows {
         var from = range.reverse ? range.from : rest;
         var to = range.reverse ? rest : range.to;
         if (run.getRowsCount() < range.rows && bytes < range.bytes && !from.equals(to)) {
-            ranges.add(new Range(from, to, range.reverse, range.rows - run.getRowsCount(), range.bytes - bytes));
+            ranges.add(new Range(
+                    from, to, range.reverse, range.rows - run.getRowsCount(), range.bytes - bytes, range.omitsBytes));
         }
     }
 }

@@ -26,6 +26,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
@@ -121,15 +122,31 @@ public abstract class KeySpace {
                         && RecoveryEpochs.ofRevision(watched.getRevision()) != RecoveryEpochs.ofRevision(revision());
     }
 
-    /** Visits the keys of a span in one bucket. The visitor must not write. */
+    /** Like {@link #visitKeys}, for all keys of the span in ascending order. */
     public void forEachKey(int bucket, KeySpan span, BiConsumer<ByteString, StoredValue> visitor) {
-        rows().visit(RowLayout.valuesStart(bucket, span), RowLayout.valuesEnd(bucket, span), (rowKey, row) -> {
-            var value = parseValue(row);
-            if (!isExpired(value)) {
-                visitor.accept(RowLayout.keyIn(rowKey), value);
-            }
+        visitKeys(bucket, span, false, (key, value) -> {
+            visitor.accept(key, value);
             return true;
         });
+    }
+
+    /**
+     * Visits the keys of a span in one bucket, in key order. At a coordinator, a string may come without its bytes, which
+     * {@link #get} then has.
+     *
+     * @param visitor returns whether to continue, and must not write
+     * @return whether the visitor has stopped the iteration
+     */
+    public boolean visitKeys(int bucket, KeySpan span, boolean reverse, BiPredicate<ByteString, StoredValue> visitor) {
+        checkTime();
+        return rows().visit(
+                        RowLayout.valuesStart(bucket, span),
+                        RowLayout.valuesEnd(bucket, span),
+                        reverse,
+                        (rowKey, row) -> {
+                            var value = parseValue(row);
+                            return isExpired(value) || visitor.test(RowLayout.keyIn(rowKey), value);
+                        });
     }
 
     /** The keys that the operation's scripts have used outside the slots of their declared keys. */

@@ -158,7 +158,7 @@ class QueuedWrite extends OpenWrites.Link {
                 && sharesSlotWith(other);
     }
 
-    /** The slots of the declared keys, in ascending order. The write must have slots, and must not be divisible. */
+    /** See {@link Operations#slotsOf}. The write must have slots, and must not be divisible. */
     final int[] keySlots() {
         if (keySlots == null) {
             var range = requireNonNull(write.slots());
@@ -169,10 +169,15 @@ class QueuedWrite extends OpenWrites.Link {
         return keySlots;
     }
 
+    /** Whether the write may use any key of its slots, and not only declared ones. The write must have slots. */
+    final boolean coversSlots() {
+        return write.isDivisible() || keySlots().length == 1 && keySlots()[0] == Operations.EVERY_SLOT;
+    }
+
     final boolean hasKeyIn(SlotRange range) {
         if (!requireNonNull(write.slots()).overlaps(range)) {
             return false;
-        } else if (write.isDivisible()) {
+        } else if (coversSlots()) {
             return true;
         }
         int found = Arrays.binarySearch(keySlots(), range.first());
@@ -183,7 +188,7 @@ class QueuedWrite extends OpenWrites.Link {
     private boolean sharesSlotWith(QueuedWrite other) {
         var range = requireNonNull(other.write.slots());
         return hasKeyIn(range)
-                && (other.write.isDivisible()
+                && (other.coversSlots()
                         || Arrays.stream(other.keySlots()).anyMatch(slot -> hasKeyIn(SlotRange.of(slot))));
     }
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.MultimapBuilder;
 import com.google.common.collect.SetMultimap;
+import io.aitta.kv.Operations;
 import java.util.Collection;
 
 /**
@@ -26,13 +27,18 @@ final class StreamOrder {
         if (coordinated.isEmpty() || !write.isOfStream()) {
             return;
         }
-        if (write.write.isDivisible()) {
+        if (write.coversSlots()) {
             coordinated.values().forEach(other -> awaitIfNeeded(write, other));
             return;
         }
+        awaitCoordinated(write, Operations.EVERY_SLOT);
         for (int slot : write.keySlots()) {
-            coordinated.get(new StreamSlot(write.connection(), slot)).forEach(other -> awaitIfNeeded(write, other));
+            awaitCoordinated(write, slot);
         }
+    }
+
+    private void awaitCoordinated(QueuedWrite write, int slot) {
+        coordinated.get(new StreamSlot(write.connection(), slot)).forEach(other -> awaitIfNeeded(write, other));
     }
 
     /** Call this for each write that joins the coordinator's lane. */

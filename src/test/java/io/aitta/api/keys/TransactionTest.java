@@ -8,8 +8,10 @@ import static io.aitta.api.Requests.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import io.aitta.api.OpenServer;
 import io.aitta.common.PartitionId;
+import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.Acknowledgement;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -162,6 +164,91 @@ class TransactionTest {
         assertThat(open.partitions.writes)
                 .singleElement()
                 .matches(write -> write.partition().isCoordinator());
+    }
+
+    @Test
+    void onlyARangeWithinAHashTagStaysInItsPartition() throws Exception {
+        enableRanges();
+        for (String range : List.of("prefix: '{t}d/'", "tag: 't'", "prefix: 'd/'")) {
+            kv.transaction(parse("then_operations {delete_range {range {" + range + "}}}"));
+        }
+        kv.transaction(parse("then_operations {count {}}"));
+
+        assertThat(open.partitions.writes)
+                .extracting(write -> write.partition().isCoordinator())
+                .containsExactly(false, false, true, true);
+    }
+
+    @Test
+    void aReadOfARangeInOnePartitionIsNotLogged() throws Exception {
+        enableRanges();
+        kv.set(set("{t}a", "1").build());
+
+        var response = kv.transaction(parse("then_operations {scan {range {tag: 't'}}}"));
+
+        assertThat(response.getResults(0).getEntries(0).getValue()).isEqualTo(utf8("1"));
+        assertThat(writesToTable()).isOne();
+    }
+
+    @Test
+    void anInvalidRangeIsRejectedWithItsField() throws Exception {
+        enableRanges();
+        String[][] cases = {
+            {"compares {range_condition {}}", "BAD_CONDITION", "compares[0].range_condition"},
+            {"compares {range_condition {digest: 'short'}}", "BAD_CONDITION", "compares[0].range_condition.digest"},
+            {"compares {key: 'a' range_condition {empty: true}}", "BAD_CONDITION", "compares[0]"},
+            {"else_operations {count {range {tag: '}'}}}", "BAD_RANGE", "else_operations[0].count.range.tag"},
+            {"then_operations {scan {range {start: 'b' end: 'a'}}}", "BAD_RANGE", "then_operations[0].scan.range.end"},
+            {"then_operations {delete_range {}}", "BAD_RANGE", "then_operations[0].delete_range.range"}
+        };
+        for (String[] invalid : cases) {
+            rejected(() -> kv.transaction(parse(invalid[0])))
+                    .with(Code.INVALID_ARGUMENT, invalid[1])
+                    .blaming(invalid[2]);
+        }
+        String afterLongestKey = "k".repeat(OpenServer.LIMITS.maxKeyBytes()) + "\\0";
+        assertThat(kv.transaction(parse("then_operations {count {range {end: '" + afterLongestKey + "'}}}"))
+                        .getSucceeded())
+                .isTrue();
+    }
+
+    @Test
+    void aTransactionHasALimitedNumberOfRangesBeyondAHashTag() throws Exception {
+        var limits = new LimitSettings(1024, 524_288, 1_000, 1 << 20, 8, 32 << 20, 2, 2, 6);
+        try (var generous = new OpenServer(OpenServer.GRPC, limits)) {
+            setVersion(generous, 7);
+            var stub = KvGrpc.newBlockingStub(generous.channel);
+            String wide = "then_operations {count {}} ";
+
+            assertThat(stub.transaction(parse(wide.repeat(256) + "then_operations {count {range {tag: 't'}}}"))
+                            .getResultsCount())
+                    .isEqualTo(257);
+            rejected(() -> stub.transaction(parse(wide.repeat(257))))
+                    .with(Code.INVALID_ARGUMENT, "BAD_TRANSACTION")
+                    .saying("at most 256 ranges");
+        }
+    }
+
+    @Test
+    void rangesWaitForTheEndOfTheUpgrade() {
+        setVersion(open, 6);
+
+        rejected(() -> kv.transaction(parse("compares {range_condition {empty: true}}")))
+                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED");
+    }
+
+    private void enableRanges() {
+        setVersion(open, 7);
+    }
+
+    private static void setVersion(OpenServer server, int clusterVersion) {
+        server.topology.publish(server.topology.current().toBuilder()
+                .setClusterVersion(clusterVersion)
+                .build());
+    }
+
+    private static TransactionRequest parse(String text) throws TextFormat.ParseException {
+        return TextFormat.parse("table: 'default' " + text, TransactionRequest.class);
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import static io.aitta.partition.routing.LaneWorld.FIRST;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -12,6 +13,7 @@ import io.aitta.kv.Commands;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
+import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.Rejection;
@@ -24,6 +26,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.redis.DataCommands;
 import io.aitta.sim.World;
 import io.aitta.topology.PartitionInfo;
@@ -135,7 +138,10 @@ final class RoutingWorld extends World<Random> implements TablePlacements {
         // Far from the numbers of calls, so that a stream never shares its number with a pipeline.
         int stream = (1 << 29) + random.nextInt(2);
         var keys = someKeys();
-        var write = write(keys, keys.stream().map(key -> stream + " " + key).toList());
+        boolean hasRange = random.nextInt(8) == 0;
+        var sequences =
+                (hasRange ? KEYS : keys).stream().map(key -> stream + " " + key).toList();
+        var write = hasRange ? writeWithRange(keys.get(0), sequences) : write(keys, sequences);
         call(List.of(write.from(planted == Bug.STREAM_IS_UNKNOWN ? 0 : stream)), WritePolicy.FAIL_FAST);
     }
 
@@ -168,6 +174,19 @@ final class RoutingWorld extends World<Random> implements TablePlacements {
         return Write.toKeys(FIRST, slots, Commands.write(request)).withScriptsOf(request);
     }
 
+    /** A transaction that counts all keys, and so must keep its place among the writes to any of them. */
+    private Write writeWithRange(String key, List<String> sequences) {
+        var item = new Item(items.size(), sequences);
+        items.add(item);
+        var request = TransactionRequest.newBuilder();
+        request.addThenOperationsBuilder().getCountBuilder();
+        request.addThenOperationsBuilder()
+                .getSetBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .setValue(ByteString.copyFromUtf8(Integer.toString(item.id)));
+        return Write.toKeys(FIRST, SlotRange.ALL, Operations.transaction(request.build(), null));
+    }
+
     private static int slotOf(String key) {
         return KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
     }
@@ -177,7 +196,8 @@ final class RoutingWorld extends World<Random> implements TablePlacements {
         lanes.write(writes, Acknowledgement.QUORUM, time.nanos() + TIMEOUT_NANOS, policy, response -> {
             var item = items.get(firstId + response.position());
             item.responses++;
-            if (!(response.reply() instanceof WriteReply.Done done && done.is(Outcome.KindCase.REDIS))) {
+            if (!(response.reply() instanceof WriteReply.Done done
+                    && (done.is(Outcome.KindCase.REDIS) || done.is(Outcome.KindCase.TRANSACTION)))) {
                 violations.add("write " + item.id + " was told " + LaneLedger.describe(response.reply()));
             }
         });

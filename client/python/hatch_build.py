@@ -47,6 +47,12 @@ class ToBlocking(libcst.CSTTransformer):
     def leave_Asynchronous(self, original_node: libcst.Asynchronous, updated_node: libcst.Asynchronous) -> Any:
         return libcst.RemoveFromParent()
 
+    def leave_Subscript(self, original_node: libcst.Subscript, updated_node: libcst.Subscript) -> libcst.BaseExpression:
+        """Awaitable[T] becomes T."""
+        if updated_node.value.deep_equals(libcst.Name("Awaitable")):
+            return libcst.ensure_type(updated_node.slice[0].slice, libcst.Index).value
+        return updated_node
+
     def leave_Name(self, original_node: libcst.Name, updated_node: libcst.Name) -> libcst.Name:
         return updated_node.with_changes(value=BLOCKING_NAMES.get(updated_node.value, updated_node.value))
 

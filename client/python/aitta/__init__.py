@@ -5,14 +5,19 @@ Keys and values are `bytes`, or `str` for UTF-8. Times are in seconds. Results a
 
 from . import ops
 from ._sync.client import Client
+from ._sync.lease import KeyLease
 from ._sync.lock import Election, Leaders, Lease
-from ._sync.table import Scan, Table
+from ._sync.reader import Scan
+from ._sync.snapshot import Snapshot
+from ._sync.table import Table
+from ._sync.transaction import TransactionContext
 from ._sync.watch import Watch
 from .errors import (
     AccessDeniedError,
     AittaError,
     BatchError,
     ClosedError,
+    ConflictError,
     LockTimeoutError,
     NotFoundError,
     OutcomeUnknownError,
@@ -30,8 +35,10 @@ __all__ = [
     "Client",
     "ClosedError",
     "Condition",
+    "ConflictError",
     "Election",
     "Event",
+    "KeyLease",
     "Leaders",
     "Lease",
     "LockTimeoutError",
@@ -40,8 +47,10 @@ __all__ = [
     "RedisError",
     "RejectedError",
     "Scan",
+    "Snapshot",
     "Table",
     "TableOptions",
+    "TransactionContext",
     "UnavailableError",
     "Watch",
     "ops",

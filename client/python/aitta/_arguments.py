@@ -72,6 +72,22 @@ def condition(only_if: Condition | None) -> Condition | None:
     return only_if
 
 
+class Attachable:
+    """The base of both clients' KeyLease."""
+
+    id: str
+
+
+def lease_id(lease: Attachable | str | None) -> str:
+    if lease is None:
+        return ""
+    if not isinstance(lease, (Attachable, str)):
+        raise TypeError(f"lease must be a KeyLease from Table.lease, or its id, not {type(lease).__name__}")
+    if lease == "":
+        raise ValueError("lease is empty; pass None for a key without a lease")
+    return lease if isinstance(lease, str) else lease.id
+
+
 def key_range(prefix: Data, tag: Data | None, start: Data, end: Data | None) -> KeyRange:
     def bound(name: str, value: Data | None) -> bytes:
         if value is not None and not encode(value):

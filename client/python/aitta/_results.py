@@ -81,6 +81,9 @@ class Duplicates:
 
     def admit(self, event: kv_pb2.Event) -> bool:
         """Records the event, and returns whether it is new."""
+        if event.kind in (event.KIND_LISTED, event.KIND_END_OF_LISTING):
+            # It has no position, and is never sent again, because each response of a listing has a token.
+            return True
         if event.partition not in self._last or event.index > self._last[event.partition][0]:
             self._last[event.partition] = (event.index, Counter(), Counter())
         index, delivered, received = self._last[event.partition]

@@ -50,14 +50,14 @@ class Failure(Exception):
 
 
 class Backoff:
-    """The pauses between attempts, for `limit` seconds from now."""
+    """The pauses between attempts, for `limit` seconds from now. They double from `first` to `longest`, with jitter."""
 
-    def __init__(self, limit: float) -> None:
+    def __init__(self, limit: float, first: float = 0.05, longest: float = 1.0) -> None:
         self._deadline = now() + limit
-        self._pause = 0.025
+        self._pause, self._longest = first / 2, longest
 
     def next_pause(self) -> float | None:
         """None if the time is over."""
-        self._pause = min(2 * self._pause, 1.0)
+        self._pause = min(2 * self._pause, self._longest)
         remaining = self._deadline - now()
         return min(self._pause * random.uniform(0.5, 1), remaining) if remaining > 0 else None

@@ -12,10 +12,15 @@ from .v1 import admin_pb2 as admin
 from .v1 import kv_pb2 as kv
 
 
+def hash_tag(key: bytes) -> bytes:
+    """Empty if the key has none."""
+    tag, brace, _ = key.partition(b"{")[2].partition(b"}")
+    return tag if brace else b""
+
+
 def slot(key: bytes) -> int:
     """As kv.proto defines it."""
-    tag, brace, _ = key.partition(b"{")[2].partition(b"}")
-    return binascii.crc_hqx(tag if tag and brace else key, 0) % 16384
+    return binascii.crc_hqx(hash_tag(key) or key, 0) % 16384
 
 
 def routing_key(request: Any) -> bytes | None:
@@ -26,10 +31,15 @@ def routing_key(request: Any) -> bytes | None:
         return next((entry.key for entry in request.entries), None)
     if isinstance(request, kv.TransactionRequest):
         operations = (part for operation in request.then_operations for _, part in operation.ListFields())
-        return next((part.key for part in itertools.chain(request.compares, operations)), None)
+        return next((routing_key(part) for part in itertools.chain(request.compares, operations)), None)
     if isinstance(request, kv.ExecuteRequest):
         words = request.arguments
         return next(iter(words[3:4] if words and words[0].upper().startswith(b"EVAL") else words[1:2]), None)
+    if isinstance(request, kv.Compare) and request.HasField("range_condition"):
+        return routing_key(request.range_condition)
+    if (keys := getattr(request, "range", None)) is not None:
+        # As a key, a hash tag has the same slot.
+        return keys.tag or hash_tag(keys.prefix) or None
     return getattr(request, "key", None)
 
 

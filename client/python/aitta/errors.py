@@ -17,7 +17,7 @@ class RejectedError(AittaError):
 
 
 class NotFoundError(RejectedError):
-    """The table does not exist. A missing key is not an error."""
+    """The table does not exist, or the lease has ended. A missing key is not an error."""
 
 
 class AccessDeniedError(RejectedError):
@@ -31,7 +31,7 @@ class UnavailableError(AittaError):
 class OutcomeUnknownError(AittaError):
     """A write may or may not have happened. To find out, repeat the call with this error's `request_id`.
 
-    `create_table` and `drop_table` have none: look at `list_tables`.
+    `create_table` and `drop_table` have none: look at `list_tables`. Nor has `transact`: read what it has written.
     """
 
     request_id: str = ""
@@ -47,9 +47,13 @@ class RedisError(AittaError):
     """A Redis command has replied with an error."""
 
 
+class ConflictError(AittaError):
+    """`transact` has not committed, because other writes have changed its reads until its timeout. Nothing has happened."""
+
+
 class LockTimeoutError(AittaError):
     """The lock was not granted within the time to wait."""
 
 
 class ClosedError(AittaError):
-    """The client was closed. A write that was in flight may have happened."""
+    """The client was closed, or a `TransactionContext` was used after its function ended. A write that was in flight may have happened."""

@@ -101,7 +101,7 @@ class Client:
         return int((await self._cluster().call("GetTime", GetTimeRequest())).now_millis) / 1000
 
     async def close(self) -> None:
-        """Releases the client's locks, and ends its calls and watches with ClosedError."""
+        """Releases the client's locks, revokes its leases, and ends its calls and watches with ClosedError."""
         self._is_closed = True
         if cluster := self._clusters.get(runtime.scope()):
             await runtime.shielded(cluster.close)

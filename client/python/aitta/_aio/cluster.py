@@ -4,9 +4,9 @@ import logging
 import math
 import os
 import secrets
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any
 
 from .. import _aio_runtime as runtime
 from .._methods import METHODS
@@ -25,7 +25,7 @@ _MIN_REFRESH = 1.0
 _MAX_REFRESH = 30.0
 # The nodes remember a request id for 10 minutes. A write is repeated only well within that time.
 _REPEAT_WRITES_FOR = 300.0
-_LEASE_METHODS = {"Renew", "Release"}
+_LEASE_METHODS = {"Renew", "Release", "GrantLease", "KeepAlive", "RevokeLease"}
 
 
 @dataclass
@@ -39,10 +39,6 @@ class Write:
     is_repeated: bool = False
 
 
-class Held(Protocol):
-    async def release(self) -> None: ...
-
-
 class Cluster:
     """The connections of a client in one process, and for asyncio in one event loop.
 
@@ -52,7 +48,8 @@ class Cluster:
     def __init__(self, network: Network, timeout: float, positions: Positions, is_wanted: Callable[[], bool]) -> None:
         self.timeout, self.positions = timeout, positions
         self.nodes = Nodes(network)
-        self.leases: set[Held] = set()
+        # For each lease, the function that ends it.
+        self.leases: set[Callable[[], Awaitable[None]]] = set()
         self.closed = runtime.Event()
         # Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once.
         self.claim_prefix = secrets.token_hex(8) + "_"
@@ -70,8 +67,8 @@ class Cluster:
 
     async def close(self) -> None:
         try:
-            for lease in list(self.leases):
-                await lease.release()
+            for end in list(self.leases):
+                await end()
         finally:
             self.closed.set()
             self.nodes.close()

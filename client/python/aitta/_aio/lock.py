@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import secrets
 from collections.abc import AsyncIterator, Callable
@@ -12,16 +11,12 @@ from typing import Any
 from .. import _aio_runtime as runtime
 from .._arguments import millis, seconds, text
 from .._retries import now
-from ..errors import AittaError, ClosedError, LockTimeoutError
+from ..errors import LockTimeoutError
 from ..v1 import kv_pb2 as kv
 from ..v1 import lock_pb2 as locking
 from .cluster import Cluster
+from .renewal import BRIEFLY, Renewed
 from .stream import Stream
-
-_log = logging.getLogger("aitta")
-
-# For how long a caller that has not got the lock, or a second caller, waits for its release, in seconds.
-_BRIEFLY = 1.0
 
 
 @asynccontextmanager
@@ -43,7 +38,7 @@ async def hold(
             await (attempt.release() if is_acquired else runtime.shielded(attempt._abandon))
 
 
-class Lease:
+class Lease(Renewed):
     """A lock that is held, by the five steps in lock.proto. After a fork, only the parent holds it.
 
     token: the fencing token, which is higher than that of every earlier holder.
@@ -54,50 +49,24 @@ class Lease:
     def __init__(self, cluster: Cluster, table: str, key: bytes, terms: locking.Claim, deadline: float) -> None:
         self.token = 0
         self.if_held = kv.Compare()
-        self.lost = runtime.Event()
-        self._cluster, self._key, self._deadline = cluster, key, deadline
+        self._deadline = deadline
         claim = locking.Claim(id=cluster.claim_prefix + secrets.token_urlsafe(16))
         claim.MergeFrom(terms)
         self._names: dict[str, Any] = {"table": table, "key": key, "claim": claim}
-        self._fifth = claim.lease_millis / 5000
-        self._counts_from = self._sent = now()
         self._waiting = Stream(lambda: cluster, "Acquire", self._acquire_request, key, may_end=deadline < math.inf)
-        self._released: runtime.Event | None = None
-        cluster.leases.add(self)
-        # The first renewal must not spend the lease on a handshake.
-        cluster.nodes.connect("leases")
-
-    @property
-    def held(self) -> bool:
-        """Whether the lock may still be used. Once false, it stays false."""
-        if self._cluster.is_inherited():
-            return False
-        if now() >= self._usable_until():
-            self.lost.set()
-        return not self.lost.is_set()
+        super().__init__(cluster, f"The lock {key!r}", claim.lease_millis, key)
 
     async def release(self) -> None:
         """Releases the lock before the end of its block. If no node can be reached, the lease expires by itself."""
-        if self._cluster.is_inherited():
-            return
-        self.lost.set()
-        self._waiting.close()
-        if self._released:
-            await self._released.wait(_BRIEFLY)
-        else:
-            await runtime.shielded(self._release)
+        await self._end()
 
-    async def _release(self) -> None:
-        released = self._released = runtime.Event()
-        try:
-            if self._waiting.was_sent:
-                limit = min(5 * self._fifth, self._cluster.timeout)
-                await self._repeat("Release", locking.ReleaseRequest(**self._names), limit)
-        except AittaError as error:
-            _log.info("The lock %r was not released, and will expire: %s", self._key, error)
-        finally:
-            self._cluster.leases.discard(self)
-            released.set()
+    async def _send_renewal(self, limit: float) -> bool:
+        return bool((await self._renew(limit)).held)
+
+    async def _send_end(self, limit: float) -> None:
+        self._waiting.close()
+        if self._waiting.was_sent:
+            await self._repeat("Release", locking.ReleaseRequest(**self._names), limit)
 
     async def _abandon(self) -> None:
         """Releases a grant that may have been on its way."""
@@ -110,10 +79,7 @@ class Lease:
                 done.set()
 
         runtime.spawn(release)
-        await done.wait(_BRIEFLY)
-
-    def _usable_until(self) -> float:
-        return self._counts_from + 4 * self._fifth
+        await done.wait(BRIEFLY)
 
     def _acquire_request(self) -> locking.AcquireRequest:
         wait = None if self._deadline == math.inf else millis("wait", max(0, self._deadline - now()))
@@ -139,39 +105,8 @@ class Lease:
         runtime.spawn(self._keep_renewing)
         return True
 
-    def _check_open(self) -> None:
-        """Only the closing of the client releases a lease that the application has not got yet."""
-        if self.lost.is_set():
-            raise ClosedError("the client is closed", "CLIENT_CLOSED")
-
-    async def _keep_renewing(self) -> None:
-        try:
-            while self.held:
-                if (pause := self._counts_from + self._fifth - now()) > 0:
-                    # Timers stand still while the machine is suspended.
-                    await self.lost.wait(min(pause, 1))
-                    continue
-                renewal = await self._renew(self._usable_until() - now())
-                if not (renewal.held and self.held):
-                    return
-                self._counts_from = self._sent
-        except AittaError as error:
-            if not self.lost.is_set() and not self._cluster.is_inherited():
-                _log.warning("The lock %r is lost, because it was not renewed: %s", self._key, error)
-        finally:
-            self.lost.set()
-
     async def _renew(self, limit: float) -> Any:
-        def note_time() -> None:
-            self._sent = now()
-
-        return await self._repeat("Renew", locking.RenewRequest(**self._names), limit, note_time)
-
-    async def _repeat(self, method: str, request: Any, limit: float, before_attempt: Callable[[], None] | None = None) -> Any:
-        """Attempts are short: a frozen node must not use up the lease."""
-        return await self._cluster.call(
-            method, request, self._key, limit=limit, attempt_limit=self._fifth, before_attempt=before_attempt
-        )
+        return await self._extend("Renew", locking.RenewRequest(**self._names), limit)
 
 
 class Election:

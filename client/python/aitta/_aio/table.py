@@ -1,23 +1,24 @@
-"""Keys and ranges."""
+"""Tables."""
 
 from __future__ import annotations
 
-import math
 import secrets
-from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from typing import Any, cast
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import AbstractAsyncContextManager
+from typing import Any, TypeVar, cast
 
-from .._arguments import Data, condition, encode, encode_all, flag, integer, key_range, millis, text, time_to_live
+from .._arguments import Data, condition, encode, encode_all, flag, integer, key_range, lease_id, millis, reading, text, time_to_live
 from .._results import batch_results, redis_value
-from .._retries import Backoff
-from .._routes import routing_key
-from ..errors import BatchError, UnavailableError
 from ..v1 import kv_pb2 as kv
-from .cluster import Cluster, Write
+from .cluster import Write
+from .lease import KeyLease, grant
 from .lock import Election, Lease, hold
-from .watch import Watch
+from .reader import Reader
+from .snapshot import Snapshot, take_snapshot
+from .transaction import TransactionContext, transact
+from .watch import Watch, watching
+
+_Result = TypeVar("_Result")
 
 
 def _identify(request: Any, request_id: str | None) -> Write:
@@ -27,51 +28,18 @@ def _identify(request: Any, request_id: str | None) -> Write:
     return Write(request.header.request_id, is_repeated=request_id is not None)
 
 
-class Table:
+class Table(Reader):
     """The keys of a table. Get one from `Client.table`.
 
     Each write is applied once, however often the client retries it. Pass `request_id` only to repeat a write after an
     OutcomeUnknownError. A `ttl` is in seconds: None is the table's default, and 0 means that the key never expires.
+    A key that is written with a `lease`, which is a KeyLease or its id, is removed when that lease ends.
 
     A range has the keys that match all of `prefix`, the hash `tag`, `start` (inclusive) and `end` (exclusive).
     """
 
-    def __init__(self, cluster: Callable[[], Cluster], name: str, reading: dict[str, Any]) -> None:
-        self.name = name
-        self._cluster = cluster
-        self._reading = reading
-
-    async def _call(self, method: str, request: Any, write: Write | None = None) -> Any:
-        cluster = self._cluster()
-        request.table = self.name
-        consistency = getattr(request, "consistency", None)
-        if consistency == kv.READ_CONSISTENCY_SESSION or (
-            consistency == kv.READ_CONSISTENCY_UNSPECIFIED and cluster.nodes.routes.may_default_to_session(self.name)
-        ):
-            del request.header.seen[:]
-            request.header.seen.extend(cluster.positions.of(self.name))
-        response = await cluster.call(method, request, routing_key(request), write)
-        cluster.positions.learn(self.name, response.header.positions)
-        cluster.notice(response.header.epoch)
-        return response
-
     async def _write(self, method: str, request: Any, request_id: str | None) -> Any:
         return await self._call(method, request, _identify(request, request_id))
-
-    async def get(self, key: Data) -> kv.GetResponse | None:
-        """The key's `value`, `version` and `remaining_millis`; None if the key is missing."""
-        response: kv.GetResponse = await self._call("Get", kv.GetRequest(key=encode(key), **self._reading))
-        return response if response.found else None
-
-    async def exists(self, key: Data) -> bool:
-        return bool((await self._call("Exists", kv.ExistsRequest(key=encode(key), **self._reading))).found)
-
-    async def time_to_live(self, key: Data) -> float | None:
-        """The remaining seconds. math.inf if the key never expires, and None if it is missing."""
-        response: kv.TimeToLiveResponse = await self._call("TimeToLive", kv.TimeToLiveRequest(key=encode(key), **self._reading))
-        if not response.found:
-            return None
-        return response.remaining_millis / 1000 if response.HasField("remaining_millis") else math.inf
 
     async def set(
         self,
@@ -79,6 +47,7 @@ class Table:
         value: Data,
         *,
         ttl: float | None = None,
+        lease: KeyLease | str | None = None,
         only_if: kv.Condition | None = None,
         return_previous: bool = False,
         request_id: str | None = None,
@@ -91,6 +60,7 @@ class Table:
             key=encode(key),
             value=encode(value),
             time_to_live_millis=time_to_live(ttl),
+            lease=lease_id(lease),
             condition=condition(only_if),
             return_previous=flag("return_previous", return_previous),
         )
@@ -139,34 +109,18 @@ class Table:
         """Removes the time to live. Returns whether the key exists."""
         return bool((await self._write("Persist", kv.PersistRequest(key=encode(key)), request_id)).existed)
 
-    async def multi_get(self, keys: Iterable[Data]) -> list[kv.KeyRead | None]:
-        """Like `get` for each key, in one call. Raises BatchError if some keys fail."""
-        request = kv.MultiGetRequest(keys=encode_all(keys), **self._reading)
-        backoff = Backoff(self._cluster().timeout)
-        while True:
-            reads = (await self._call("MultiGet", request)).reads
-            try:
-                return batch_results(reads, [read if read.found else None for read in reads])
-            except BatchError as batch:
-                # The call has succeeded, so it was not repeated for the keys of an unavailable partition.
-                error = next((result for result in batch.results if isinstance(result, UnavailableError)), None)
-                if error is None:
-                    raise
-            if (pause := backoff.next_pause()) is None:
-                raise error
-            await self._cluster().closed.wait(pause)
-
     async def multi_set(
         self,
         entries: Mapping[str, Data] | Mapping[bytes, Data],
         *,
         ttl: float | None = None,
+        lease: KeyLease | str | None = None,
         request_id: str | None = None,
     ) -> list[int]:
         """Returns the new versions. The batch is not atomic, and raises BatchError if some keys fail."""
-        request, lifetime = kv.MultiSetRequest(), time_to_live(ttl)
+        request, lifetime, attached_to = kv.MultiSetRequest(), time_to_live(ttl), lease_id(lease)
         for key, value in entries.items():
-            request.entries.add(key=encode(key), value=encode(value), time_to_live_millis=lifetime)
+            request.entries.add(key=encode(key), value=encode(value), time_to_live_millis=lifetime, lease=attached_to)
         batch = _identify(request, request_id)
         writes = (await self._call("MultiSet", request, batch)).writes
         return batch_results(writes, [write.version for write in writes], batch.request_id, batch.is_repeated)
@@ -191,52 +145,22 @@ class Table:
         request = kv.TransactionRequest(compares=list(when), then_operations=list(then), else_operations=list(otherwise))
         return cast(kv.TransactionResponse, await self._write("Transaction", request, request_id))
 
+    async def transact(self, function: Callable[[TransactionContext], Awaitable[_Result]], *, timeout: float | None = None) -> _Result:
+        """Runs the function as a strictly serializable transaction, and returns its result.
+
+        The function reads and writes through its argument. If something that it has read changes before the commit, it runs
+        again, so it should have no other effects. An exception aborts the transaction, and is raised only if the reads that
+        led to it are still valid. The writes are applied at most once, also if OutcomeUnknownError is raised.
+
+        timeout: the seconds after which a conflict raises ConflictError. By default the client's timeout.
+        """
+        return await transact(Table(self._cluster, self.name, reading("strong", None)), function, timeout)
+
     async def execute(self, *command: Data | float, request_id: str | None = None) -> Any:
         """Runs a Redis command, and returns its reply with the types of RESP3. An error reply raises RedisError."""
         arguments = [encode(str(word) if type(word) in (int, float) else cast(Data, word)) for word in command]
         response = await self._write("Execute", kv.ExecuteRequest(arguments=arguments, **self._reading), request_id)
         return redis_value(response.reply)
-
-    def scan(
-        self,
-        *,
-        prefix: Data = b"",
-        tag: Data | None = None,
-        start: Data = b"",
-        end: Data | None = None,
-        ordered: bool = False,
-        keys_only: bool = False,
-        limit: int | None = None,
-        page_size: int | None = None,
-        relaxed: bool = False,
-        cursor: bytes | None = None,
-    ) -> Scan:
-        """The keys of a range, from one snapshot of each partition. An `ordered` scan of several partitions reads each
-        page from new snapshots.
-
-        relaxed: continue in a newer snapshot if the scan's own is gone, because it was not used for 30 s or its node was
-            lost. A key that exists throughout is still returned once. Otherwise the scan is rejected with SCAN_EXPIRED.
-        cursor: continue an earlier scan of the same range after one of its pages. See `Scan.page`.
-        """
-        if cursor is not None and not encode(cursor):
-            raise ValueError("an empty cursor means that the scan is complete; pass None to begin one")
-        request = kv.ScanRequest(
-            range=key_range(prefix, tag, start, end),
-            ordered=flag("ordered", ordered),
-            keys_only=flag("keys_only", keys_only),
-            relaxed=flag("relaxed", relaxed),
-            cursor=cursor,
-            **self._reading,
-        )
-        remaining = math.inf if limit is None else integer("limit", limit, 0)
-        return Scan(self, request, remaining, math.inf if page_size is None else integer("page_size", page_size, 1))
-
-    async def count(
-        self, *, prefix: Data = b"", tag: Data | None = None, start: Data = b"", end: Data | None = None
-    ) -> kv.CountResponse:
-        """The number of `keys` in a range, and their `bytes`. Both are estimates, unless `exact` is set."""
-        request = kv.CountRequest(range=key_range(prefix, tag, start, end), **self._reading)
-        return cast(kv.CountResponse, await self._call("Count", request))
 
     async def delete_range(
         self,
@@ -254,22 +178,30 @@ class Table:
         """Removes all keys, atomically within each partition."""
         await self._write("Flush", kv.FlushRequest(), request_id)
 
-    @asynccontextmanager
-    async def watch(self, *, key: Data | None = None, prefix: Data | None = None, token: bytes = b"") -> AsyncIterator[Watch]:
-        """Watches a key, a prefix or else the whole table: from the start of the block, or after an earlier `token`."""
-        request = kv.WatchRequest(table=self.name, token=token)
-        if key is None:
-            request.prefix = b"" if prefix is None else encode(prefix)
-        elif prefix is None:
-            request.key = encode(key)
-        else:
-            raise ValueError("watch either a key or a prefix")
-        watch = Watch(self._cluster, request)
-        try:
-            await watch._receive()
-            yield watch
-        finally:
-            watch._close()
+    def snapshot(self, *, lifetime: float = 300, prefix: Data = b"", tag: Data | None = None) -> AbstractAsyncContextManager[Snapshot]:
+        """One state of the table, for the block. It has every acknowledged write, and all or nothing of each transaction.
+
+        lifetime: the seconds, at most 3,600, after which its reads are rejected with SNAPSHOT_EXPIRED.
+        prefix, tag: the keys that will be read. If they have one hash tag, the snapshot involves only one partition.
+        """
+        return take_snapshot(self, lifetime, key_range(prefix, tag, b"", None))
+
+    def watch(
+        self, *, key: Data | None = None, prefix: Data | None = None, token: bytes = b"", list: bool = False
+    ) -> AbstractAsyncContextManager[Watch]:
+        """Watches a key, a prefix or else the whole table: from the start of the block, or after an earlier `token`.
+
+        list: unless there is a token, begin with a KIND_LISTED event for each key, and one KIND_END_OF_LISTING. The
+            following events are exactly the changes after that listing.
+        """
+        return watching(self._cluster, kv.WatchRequest(table=self.name, token=token, list=flag("list", list)), key, prefix)
+
+    def lease(self, duration: float = 10) -> AbstractAsyncContextManager[KeyLease]:
+        """Keeps a lease alive during the block, and then revokes it, which removes the keys that were written with it.
+
+        duration: the seconds for which the keys outlive a crashed holder, from 1 to 86,400.
+        """
+        return grant(self._cluster, self.name, duration)
 
     def lock(self, name: Data, *, lease: float = 10, wait: float | None = None, holder: str = "") -> AbstractAsyncContextManager[Lease]:
         """Holds a lock during the block. Locks are granted in the order of arrival, and are not reentrant.
@@ -283,36 +215,3 @@ class Table:
 
     def election(self, name: Data) -> Election:
         return Election(self._cluster, self.name, encode(name))
-
-
-class Scan:
-    """An iterator of entries, for one reader. After a cancelled or failed read, the next one continues at the same key."""
-
-    def __init__(self, table: Table, request: kv.ScanRequest, limit: float, page_size: float) -> None:
-        self._table, self._request, self._remaining, self._page_size = table, request, limit, page_size
-        self._entries: deque[kv.ScanEntry] = deque()
-
-    async def page(self) -> tuple[list[kv.ScanEntry], bytes | None]:
-        """The entries up to the end of the next page, which may be none, and the cursor after them. None: no keys are left."""
-        if not self._entries and self._remaining > 0:
-            await self._fetch()
-        entries, self._entries = list(self._entries), deque()
-        return entries, self._request.cursor or None
-
-    def __aiter__(self) -> Scan:
-        return self
-
-    async def __anext__(self) -> kv.ScanEntry:
-        while not self._entries:
-            if self._remaining <= 0:
-                raise StopAsyncIteration
-            await self._fetch()
-        return self._entries.popleft()
-
-    async def _fetch(self) -> None:
-        size = min(self._remaining, self._page_size)
-        self._request.limit = 0 if size == math.inf else int(size)
-        page = await self._table._call("ScanPage", self._request)
-        self._entries.extend(page.entries)
-        self._request.cursor = page.cursor
-        self._remaining = self._remaining - len(page.entries) if page.cursor else 0

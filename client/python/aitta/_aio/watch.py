@@ -4,14 +4,31 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 
-from .._arguments import seconds
+from .._arguments import Data, encode, seconds
 from .._results import Duplicates
 from .._retries import now
 from ..v1 import kv_pb2 as kv
 from .cluster import Cluster
 from .stream import Stream
+
+
+@asynccontextmanager
+async def watching(cluster: Callable[[], Cluster], request: kv.WatchRequest, key: Data | None, prefix: Data | None) -> AsyncIterator[Watch]:
+    if key is None:
+        request.prefix = b"" if prefix is None else encode(prefix)
+    elif prefix is None:
+        request.key = encode(key)
+    else:
+        raise ValueError("watch either a key or a prefix")
+    watch = Watch(cluster, request)
+    try:
+        await watch._receive()
+        yield watch
+    finally:
+        watch._close()
 
 
 class Watch:

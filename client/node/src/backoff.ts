@@ -1,6 +1,6 @@
 import type { Lifetime } from './lifetime.js';
 
-const MAX_PAUSE_MS = 1_000;
+const AFTER_FAILURES = { firstMs: 50, longestMs: 1_000 };
 
 /** How often a call that waits for a connection looks for one, at least. */
 const MAX_CONNECT_PAUSE_MS = 50;
@@ -8,10 +8,11 @@ const MAX_CONNECT_PAUSE_MS = 50;
 /** Pauses that grow, until a deadline. */
 export class Backoff {
   readonly #deadline: number;
-  #pauseMs = 25;
+  #pauseMs: number;
   #connectPauseMs = 1;
 
-  constructor(timeoutMs: number, private readonly lifetime: Lifetime, private readonly signal?: AbortSignal) {
+  constructor(timeoutMs: number, private readonly lifetime: Lifetime, private readonly signal?: AbortSignal, private readonly pauses = AFTER_FAILURES) {
+    this.#pauseMs = pauses.firstMs / 2;
     this.#deadline = performance.now() + timeoutMs;
   }
 
@@ -21,7 +22,7 @@ export class Backoff {
 
   /** Pauses after a failure. Returns whether there is time for another attempt. */
   pause(): Promise<boolean> {
-    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+    this.#pauseMs = Math.min(2 * this.#pauseMs, this.pauses.longestMs);
     return this.#sleep(this.#pauseMs * (0.5 + Math.random() / 2));
   }
 

@@ -35,6 +35,7 @@ export interface CreateTableOptions extends CallOptions {
   defaultConsistency?: Consistency;
   maxValueBytes?: number;
   orderedIndex?: boolean;
+  previousValues?: boolean;
 }
 
 export interface TableInfo {
@@ -54,6 +55,7 @@ const createTableOptions = check.options({
   defaultConsistency: consistency,
   maxValueBytes: check.positiveInt32,
   orderedIndex: check.boolean,
+  previousValues: check.boolean,
 });
 const tableName = check.nonEmpty(check.text);
 
@@ -114,10 +116,10 @@ export class Client {
     return new Date(Number((await this.#connection.call(Kv.getTime, {}, check.callOptions(options))).nowMillis));
   }
 
-  /** Releases the client's locks, and ends its calls and watches with ClosedError. */
+  /** Releases the client's locks, revokes its leases, and ends its calls and watches with ClosedError. */
   async close(): Promise<void> {
     try {
-      await Promise.all([...this.#connection.leases].map((lease) => lease.release()));
+      await Promise.all([...this.#connection.leases].map((lease) => lease.end()));
     } finally {
       this.#connection.close();
     }

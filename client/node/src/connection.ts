@@ -28,8 +28,8 @@ const DIAGNOSIS_TIMEOUT_MS = 50;
 
 /** A client's calls to the cluster. It retries them, on other nodes if possible, until their timeout. */
 export class Connection {
-  /** What the client must release before it closes. */
-  readonly leases = new Set<{ release(): Promise<void> }>();
+  /** What the client must end before it closes. */
+  readonly leases = new Set<{ end(): Promise<void> }>();
   readonly lifetime = new Lifetime();
   readonly #credentials: Credentials;
   readonly #router: Router;

@@ -14,7 +14,7 @@ export class RejectedError extends AittaError {
   override name = 'RejectedError';
 }
 
-/** The table does not exist. A missing key is not an error. */
+/** The table does not exist, or the lease has ended. A missing key is not an error. */
 export class NotFoundError extends RejectedError {
   override name = 'NotFoundError';
 }
@@ -32,7 +32,7 @@ export class UnavailableError extends AittaError {
 /** A write may or may not have happened. To find out, repeat the call with this error's `requestId`. */
 export class OutcomeUnknownError extends AittaError {
   override name = 'OutcomeUnknownError';
-  /** Empty for `createTable` and `dropTable`, whose outcome `listTables` shows. */
+  /** Empty for `createTable` and `dropTable`, whose outcome `listTables` shows, and for `transact`. */
   requestId = '';
 }
 
@@ -47,6 +47,11 @@ export class RedisError extends AittaError {
   override name = 'RedisError';
 }
 
+/** `transact` has not committed, because other writes have changed its reads until its timeout. Nothing has happened. */
+export class ConflictError extends AittaError {
+  override name = 'ConflictError';
+}
+
 /** The lock was not granted within the time to wait. */
 export class LockTimeoutError extends AittaError {
   override name = 'LockTimeoutError';
@@ -57,7 +62,12 @@ export class LockLostError extends AittaError {
   override name = 'LockLostError';
 }
 
-/** The client was closed. A write that was in flight may have happened. */
+/** The reason of a KeyLease's signal: the lease is lost or revoked. */
+export class LeaseLostError extends AittaError {
+  override name = 'LeaseLostError';
+}
+
+/** The client was closed, or a TransactionContext was used after its function ended. A write that was in flight may have happened. */
 export class ClosedError extends AittaError {
   override name = 'ClosedError';
 }

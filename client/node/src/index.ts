@@ -1,7 +1,11 @@
 export { connect } from './client.js';
 export type { Client, ConnectOptions, CreateTableOptions, TableInfo, TableOptions } from './client.js';
 export * from './errors.js';
+export type { KeyLease } from './lease.js';
 export type { Election, Lease, LockOptions } from './lock.js';
+export type { Reader } from './reader.js';
+export type { Snapshot, SnapshotOptions } from './snapshot.js';
 export type { Table } from './table.js';
+export type { TransactionContext, TransactOptions } from './transaction.js';
 export type * from './types.js';
 export type { Watch, WatchEvent, WatchOptions } from './watch.js';

@@ -1,26 +1,15 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Locking, type Method } from './api.js';
+import { Locking } from './api.js';
 import * as check from './checks.js';
 import type { Connection } from './connection.js';
-import { AittaError, ClosedError, LockLostError, LockTimeoutError, UnavailableError } from './errors.js';
+import { AittaError, LockLostError, LockTimeoutError } from './errors.js';
 import type { Claim, RenewRequest } from './generated/aitta/v1/lock.js';
+import { now, Renewal } from './renewal.js';
 import type { CallOptions, Compare } from './types.js';
 
 /** Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once. */
 const PROCESS = `${randomBytes(8).toString('hex')}_`;
-
-/** The most by which a clock that runs during a suspension has been ahead of `performance.now()`, which does not. */
-let lead = -Infinity;
-
-/** Monotonic milliseconds, including suspensions. Only on Linux is the uptime exact enough to replace the wall clock. */
-function now(): number {
-  const reference = process.platform === 'linux' ? 1000 * uptime() : Date.now();
-  const monotonic = performance.now();
-  lead = Math.max(lead, reference - monotonic);
-  return monotonic + lead;
-}
 
 /** The `signal` cancels only the waiting. */
 export interface LockOptions extends CallOptions {
@@ -45,12 +34,9 @@ type Names = RenewRequest & { claim: Claim };
 export class Lease {
   readonly #connection: Connection;
   readonly #names: Names;
-  readonly #fifth: number;
-  readonly #lost = new AbortController();
-  #countsFrom = now();
+  readonly #renewal: Renewal;
   #token = 0n;
   #ifHeld!: Compare;
-  #released?: Promise<void>;
 
   /** @internal */
   static async acquire(connection: Connection, table: string, key: Buffer, options: ReturnType<typeof lockOptions>): Promise<Lease> {
@@ -66,7 +52,7 @@ export class Lease {
         if (isAcquired) return lease;
       } finally {
         // The grant may have been on its way. A caller that has cancelled waits for this release only briefly.
-        if (!isAcquired) await Promise.race([lease.#sendRelease(), sleep(1000, undefined, { ref: false })]);
+        if (!isAcquired) await Promise.race([lease.release(), sleep(1000, undefined, { ref: false })]);
       }
     }
   }
@@ -74,10 +60,13 @@ export class Lease {
   private constructor(connection: Connection, names: Names) {
     this.#connection = connection;
     this.#names = names;
-    this.#fifth = Number(names.claim.leaseMillis) / 5;
-    connection.leases.add(this);
-    // The first renewal must not spend the lease on a handshake.
-    connection.connect('locks');
+    this.#renewal = new Renewal(connection, names.claim.leaseMillis, {
+      renew: async (settings) => (await connection.call(Locking.renew, names, settings)).held,
+      end: (settings) => connection.call(Locking.release, names, settings),
+      lost: (why) => new LockLostError(`the lock '${names.key}' is no longer held: ${why}`),
+      whyNotRenewed: 'it has expired, or its key was changed',
+      whyEnded: 'it was released',
+    });
   }
 
   /** The fencing token, which is higher than that of every earlier holder. */
@@ -92,31 +81,21 @@ export class Lease {
 
   /** Aborted with a LockLostError when the lock is lost or released, before anybody else can acquire the lock. */
   get signal(): AbortSignal {
-    return this.#lost.signal;
+    return this.#renewal.signal;
   }
 
   /** Whether the lock may still be used. Unlike `signal`, this is also right just after the event loop was blocked. */
   get held(): boolean {
-    if (now() >= this.#usableUntil()) this.#lose('it was not renewed in time');
-    return !this.signal.aborted;
+    return this.#renewal.held;
   }
 
   /** Releases the lock. If no node can be reached, the lease expires by itself. */
   release(): Promise<void> {
-    this.#lose('it was released');
-    return (this.#released ??= this.#sendRelease());
+    return this.#renewal.end();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
-  }
-
-  #usableUntil() {
-    return this.#countsFrom + 4 * this.#fifth;
-  }
-
-  #lose(why: string) {
-    this.#lost.abort(new LockLostError(`the lock '${this.#names.key}' is no longer held: ${why}`));
   }
 
   /** Returns false if the lock was granted, but lost before it could be used. */
@@ -132,55 +111,13 @@ export class Lease {
     const { key, condition: { version, value, exists = true } = {} } = grant.ifHeld;
     this.#ifHeld = version !== undefined ? { key, version } : value ? { key, value } : { key, exists };
     this.#token = grant.token;
-    if (now() > this.#countsFrom + this.#fifth) {
-      const { response, sent } = await this.#repeat(Locking.renew, now() + this.#connection.timeoutMs, signal);
-      if (!response.held) return false;
-      this.#token = response.token;
-      this.#countsFrom = sent;
+    if (this.#renewal.isDue) {
+      const renewed = await this.#renewal.begin((settings) => this.#connection.call(Locking.renew, this.#names, settings), signal);
+      if (!renewed.held) return false;
+      this.#token = renewed.token;
     }
-    if (this.signal.aborted) throw new ClosedError('the client is closed', 'CLIENT_CLOSED');
-    this.#keepRenewing().catch((error) => this.#lose(String(error)));
+    this.#renewal.keepRenewing();
     return true;
-  }
-
-  async #keepRenewing() {
-    while (this.held) {
-      const pause = this.#countsFrom + this.#fifth - now();
-      if (pause > 0) {
-        // Timers stand still while the machine is suspended.
-        await sleep(Math.min(pause, 1000), undefined, { signal: this.signal });
-        continue;
-      }
-      const { response, sent } = await this.#repeat(Locking.renew, this.#usableUntil(), this.signal);
-      if (!response.held) this.#lose('it has expired, or its key was changed');
-      if (!this.held) return;
-      this.#countsFrom = sent;
-    }
-  }
-
-  async #sendRelease() {
-    try {
-      await this.#repeat(Locking.release, now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
-    } catch (error) {
-      // The lease will expire, so the caller has nothing to do about a failed release.
-      if (!(error instanceof AittaError)) throw error;
-    } finally {
-      this.#connection.leases.delete(this);
-    }
-  }
-
-  /** Attempts are short, because a frozen node must not use up the lease. */
-  async #repeat<Response extends object>(method: Method<RenewRequest, Response>, deadline: number, signal?: AbortSignal) {
-    for (;;) {
-      const sent = now();
-      try {
-        const timeoutMs = Math.ceil(Math.min(this.#fifth, deadline - sent));
-        return { response: await this.#connection.call(method, this.#names, { signal, timeoutMs, purpose: 'locks' }), sent };
-      } catch (error) {
-        if (!(error instanceof UnavailableError) || now() + 50 >= deadline) throw error;
-      }
-      await sleep(50);
-    }
   }
 }
 

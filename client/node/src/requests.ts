@@ -1,6 +1,7 @@
 // Checks the arguments of a table's methods, and converts them to the parts of requests.
 import * as check from './checks.js';
-import { ReadConsistency, type Compare, type Condition, type TransactionOperation } from './generated/aitta/v1/kv.js';
+import { ReadConsistency, type Compare, type Condition, type DeepPartial, type RangeCondition, type TransactionOperation } from './generated/aitta/v1/kv.js';
+import { KeyLease } from './lease.js';
 
 const { bytes, millis, object, optional, options, signal } = check;
 
@@ -25,7 +26,41 @@ function variant<T>(variants: Record<string, check.Check<T>>): check.Check<T> {
 
 const condition = variant(CONDITIONS);
 
-function compare(given: unknown, name: string): Compare {
+const RANGE = { prefix: check.copiedBytes, tag: check.nonEmpty(check.copiedBytes), start: check.copiedBytes, end: check.nonEmpty(check.copiedBytes) };
+const positive = check.integer(1n, 2n ** 63n - 1n);
+
+export const keyRange = options(RANGE);
+
+/** Unlike an absent option, an absent range is not the whole table. */
+function givenRange(given: unknown, name: string): ReturnType<typeof keyRange> {
+  return keyRange(check.properties(given, name), name);
+}
+
+/** A bound that is undefined by mistake would remove more keys than were meant. */
+function definedBounds(given: unknown, name: string): Record<string, unknown> {
+  const found = check.properties(given, name);
+  const missing = Object.keys(RANGE).find((bound) => bound in found && found[bound] === undefined);
+  if (missing) throw new TypeError(`${missing} is undefined; to remove keys without this bound, leave it out`);
+  return found;
+}
+
+export function deletedRange(given: unknown, name: string): ReturnType<typeof keyRange> {
+  return keyRange(definedBounds(given, name), name);
+}
+
+function lease(given: unknown, name: string): string {
+  if (given instanceof KeyLease) return given.id;
+  if (typeof given !== 'string') throw check.wrongType(given, name, 'a KeyLease from table.lease, or its id');
+  return check.nonEmpty(check.text)(given, name);
+}
+
+const rangeCondition = variant<DeepPartial<RangeCondition>>({
+  empty: object({ range: givenRange, empty: check.boolean }),
+  digest: object({ range: givenRange, digest: check.opaque }),
+});
+
+function compare(given: unknown, name: string): DeepPartial<Compare> {
+  if ('range' in check.properties(given, name)) return { rangeCondition: rangeCondition(given, name) };
   const { key, ...rest } = check.properties(given, name);
   return { key: bytes(key, 'key'), condition: condition(rest, name) };
 }
@@ -34,14 +69,22 @@ function converted<From, To>(from: check.Check<From>, convert: (checked: From) =
   return (given, name) => convert(from(given, name));
 }
 
-const operation = variant<TransactionOperation>({
+const operation = variant<DeepPartial<TransactionOperation>>({
   get: converted(object({ get: bytes }), (op) => ({ get: { key: op.get } })),
-  set: converted(object({ set: bytes, value: bytes, ttlMs: optional(millis) }), (op) => ({ set: { key: op.set, value: op.value, timeToLiveMillis: op.ttlMs } })),
+  set: converted(object({ set: bytes, value: bytes, ttlMs: optional(millis), lease: optional(lease) }), (op) => ({
+    set: { key: op.set, value: op.value, timeToLiveMillis: op.ttlMs, lease: op.lease },
+  })),
   delete: converted(object({ delete: bytes }), (op) => ({ delete: { key: op.delete } })),
   append: converted(object({ append: bytes, value: bytes }), (op) => ({ append: { key: op.append, value: op.value } })),
   increment: converted(object({ increment: bytes, amount: optional(check.int64) }), (op) => ({ increment: { key: op.increment, amount: op.amount ?? 1n } })),
   expire: converted(object({ expire: bytes, ttlMs: millis }), (op) => ({ expire: { key: op.expire, timeToLiveMillis: op.ttlMs } })),
   persist: converted(object({ persist: bytes }), (op) => ({ persist: { key: op.persist } })),
+  scan: converted(
+    object({ scan: givenRange, reverse: optional(check.boolean), keysOnly: optional(check.boolean), limit: optional(positive) }),
+    ({ scan, ...rest }) => ({ scan: { range: scan, ...rest } }),
+  ),
+  count: converted(object({ count: givenRange }), (op) => ({ count: { range: op.count } })),
+  deleteRange: converted(object({ deleteRange: deletedRange }), (op) => ({ deleteRange: { range: op.deleteRange } })),
 });
 
 const operations = optional(check.array(operation));
@@ -72,24 +115,25 @@ export const command = check.array((given, name) => {
 
 const WRITE = { signal, requestId: check.nonEmpty(check.text) };
 const CONDITIONAL = { ...WRITE, onlyIf: condition, returnPrevious: check.boolean };
-const RANGE = { prefix: check.copiedBytes, tag: check.nonEmpty(check.copiedBytes), start: check.copiedBytes, end: check.nonEmpty(check.copiedBytes) };
-const SCAN = { ...RANGE, signal, ordered: check.boolean, keysOnly: check.boolean, relaxed: check.boolean };
-const positive = check.integer(1n, 2n ** 63n - 1n);
+const ORDERED = { ...RANGE, reverse: check.boolean, keysOnly: check.boolean };
+const SCAN = { ...ORDERED, signal, ordered: check.boolean, relaxed: check.boolean };
 
 export const writeOptions = options(WRITE);
 export const ttlOptions = options({ ...WRITE, ttlMs: millis });
-export const setOptions = options({ ...CONDITIONAL, ttlMs: millis });
+export const multiSetOptions = options({ ...WRITE, ttlMs: millis, lease });
+export const setOptions = options({ ...CONDITIONAL, ttlMs: millis, lease });
 export const deleteOptions = options(CONDITIONAL);
-export const countOptions = options({ ...RANGE, signal });
+export const countOptions = options({ ...RANGE, signal, exact: check.boolean });
 export const scanOptions = options({ ...SCAN, limit: check.uint64, pageSize: positive });
-export const pageOptions = options({ ...SCAN, limit: positive, cursor: check.opaque });
+export const pageOptions = options({ ...SCAN, limit: positive, cursor: check.opaque, withCondition: check.boolean });
+export const snapshotOptions = options({ prefix: RANGE.prefix, tag: RANGE.tag, signal, lifetimeMs: check.positiveMillis });
+
+// For the methods of a TransactionContext, whose signal is that of `transact`.
+export const bufferedSetOptions = options({ ttlMs: millis, lease });
+export const bufferedScanOptions = options({ ...ORDERED, limit: check.uint64 });
 
 const rangeOptions = options({ ...RANGE, ...WRITE });
 
-/** A bound that is undefined by mistake would remove more keys than were meant. */
 export function deleteRangeOptions(given: unknown): ReturnType<typeof rangeOptions> {
-  const found = check.properties(given, 'the range');
-  const missing = Object.keys(RANGE).find((bound) => bound in found && found[bound] === undefined);
-  if (missing) throw new TypeError(`${missing} is undefined; to remove keys without this bound, leave it out`);
-  return rangeOptions(found);
+  return rangeOptions(definedBounds(given, 'the range'));
 }

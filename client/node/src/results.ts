@@ -1,10 +1,10 @@
 // Converts the parts of responses to the package's types.
 import { isUtf8 } from 'node:buffer';
 import type { CallSettings } from './connection.js';
-import { BatchError, OutcomeUnknownError, RedisError, RejectedError, UnavailableError, type AittaError } from './errors.js';
-import { KeyError_Kind, ValueType, type KeyError, type ScanEntry } from './generated/aitta/v1/kv.js';
+import { AittaError, BatchError, OutcomeUnknownError, RedisError, RejectedError, UnavailableError } from './errors.js';
+import { KeyError_Kind, ValueType, type Compare, type KeyError, type ScanEntry, type TransactionResult } from './generated/aitta/v1/kv.js';
 import { RedisReply_Kind as Kind, type RedisReply as ReplyMessage } from './generated/aitta/v1/redis.js';
-import type { Entry, RedisReply, Value } from './types.js';
+import type { Entry, OperationResult, RangeCompare, RedisReply, Value } from './types.js';
 
 /** ValueType.SORTED_SET becomes 'sorted_set'. A constant from a later release stays a number, as text. */
 export function enumName(names: Record<number, string>, constant: number): string {
@@ -21,6 +21,18 @@ export function value(found: { value: Buffer; version: bigint; remainingMillis?:
 
 export function entry(found: ScanEntry): Entry {
   return { key: found.key, type: enumName(ValueType, found.type), fields: Number(found.fields), ...value(found) };
+}
+
+export function operation(result: TransactionResult): OperationResult {
+  const { existed, number, hasMore } = result;
+  return { ...value(result), existed, number, length: Number(result.length), count: Number(result.count), entries: result.entries.map(entry), hasMore };
+}
+
+export function rangeCompare(unchanged: Compare | undefined): RangeCompare {
+  if (!unchanged?.rangeCondition) throw new AittaError('the page has no condition; upgrade all nodes, and finalize the upgrade');
+  const { range = {}, digest, empty = true } = unchanged.rangeCondition;
+  const bounds = Object.fromEntries(Object.entries<Buffer>(range).filter(([, bound]) => bound.length > 0));
+  return digest ? { range: bounds, digest } : { range: bounds, empty };
 }
 
 /** The result of each item of a batch. Throws a BatchError if an item has an error. */

@@ -1,5 +1,5 @@
 import { NodeState, Role, type Topology } from './generated/aitta/v1/admin.js';
-import type { ReadConsistency } from './generated/aitta/v1/kv.js';
+import type { DeepPartial, KeyRange, ReadConsistency, TransactionRequest } from './generated/aitta/v1/kv.js';
 
 const SLOTS = 16_384;
 
@@ -10,13 +10,29 @@ const CRC_TABLE = Uint16Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** The slot of a key, as kv.proto defines it. */
-export function slotOf(key: Buffer): number {
+export function hashTagOf(key: Buffer): Buffer | undefined {
   const open = key.indexOf(0x7b);
   const close = open < 0 ? -1 : key.indexOf(0x7d, open);
+  return close > open + 1 ? key.subarray(open + 1, close) : undefined;
+}
+
+/** The slot of a key, as kv.proto defines it. */
+export function slotOf(key: Buffer): number {
   let crc = 0;
-  for (const byte of close > open + 1 ? key.subarray(open + 1, close) : key) crc = ((crc << 8) & 0xffff) ^ CRC_TABLE[(crc >> 8) ^ byte];
+  for (const byte of hashTagOf(key) ?? key) crc = ((crc << 8) & 0xffff) ^ CRC_TABLE[(crc >> 8) ^ byte];
   return crc % SLOTS;
+}
+
+/** A key with the slot of a range's keys, if they have one hash tag. */
+export function keyOfRange({ prefix, tag }: Partial<KeyRange> = {}): Buffer | undefined {
+  return tag?.length ? tag : prefix && hashTagOf(prefix);
+}
+
+/** The key whose primary should get a transaction. */
+export function keyOfTransaction({ compares, thenOperations }: DeepPartial<TransactionRequest>): Buffer | undefined {
+  const first: { key?: Buffer; range?: Partial<KeyRange> } | undefined =
+    compares?.[0]?.rangeCondition ?? compares?.[0] ?? Object.values(thenOperations?.[0] ?? {})[0];
+  return first?.key ?? keyOfRange(first?.range);
 }
 
 interface TableRoutes {

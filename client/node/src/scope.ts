@@ -8,6 +8,8 @@ import type { CallOptions, WriteOptions } from './types.js';
 export interface Reading {
   consistency?: ReadConsistency;
   maxStalenessMillis?: bigint;
+  /** In place of the others. */
+  snapshot?: Buffer;
 }
 
 interface TableResponse {
@@ -26,6 +28,11 @@ export class TableScope {
   constructor(readonly connection: Connection, readonly table: string, positions: Positions, reading: Reading) {
     this.#positions = positions;
     this.#reading = reading;
+  }
+
+  /** The same table, read in another way. */
+  withReading(reading: Reading): TableScope {
+    return new TableScope(this.connection, this.table, this.#positions, reading);
   }
 
   read<Request, Response extends TableResponse>(
@@ -66,12 +73,13 @@ export class TableScope {
     reads: boolean,
     settings: CallSettings,
   ): Promise<Response> {
-    const level = reads ? (this.#reading.consistency ?? this.connection.routes.defaultConsistency(this.table)) : ReadConsistency.STRONG;
+    const { snapshot, ...reading } = this.#reading;
+    const level = reads && !snapshot ? (reading.consistency ?? this.connection.routes.defaultConsistency(this.table)) : ReadConsistency.STRONG;
     // A default that is not known yet may be SESSION.
     const seen = level === ReadConsistency.SESSION || level === undefined ? this.#positions.all(this.connection.routes.clusterId) : undefined;
     // Any replica serves a weaker read, and the primary may be far away.
     if (key && level === ReadConsistency.STRONG) settings.place = [this.table, key];
-    const whole = Object.assign({ table: this.table, header: { requestId: settings.requestId, seen } }, reads && this.#reading, request);
+    const whole = Object.assign({ table: this.table, header: { requestId: settings.requestId, seen, snapshot } }, reads && reading, request);
     const response = await this.connection.call(method, whole, settings);
     this.#positions.learn(this.connection.routes.clusterId, response.header?.positions ?? []);
     return response;

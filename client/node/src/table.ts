@@ -1,51 +1,36 @@
 import { Kv } from './api.js';
 import * as check from './checks.js';
 import { RedisError } from './errors.js';
-import { KeyError_Kind, type PreviousValue } from './generated/aitta/v1/kv.js';
+import type { PreviousValue } from './generated/aitta/v1/kv.js';
+import { KeyLease } from './lease.js';
 import { Election, Lease, lockOptions, type LockOptions } from './lock.js';
+import { Reader } from './reader.js';
 import * as requests from './requests.js';
 import * as results from './results.js';
+import { keyOfTransaction } from './routes.js';
 import type { TableScope } from './scope.js';
+import { Snapshot, type SnapshotOptions } from './snapshot.js';
+import { TransactionContext, type TransactOptions } from './transaction.js';
 import type {
-  CallOptions, Data, DeleteOptions, DeleteResult, Entry, KeyCount, KeyRange, RedisReply, ScanOptions, ScanPage, ScanPageOptions,
-  SetOptions, SetResult, Transaction, TransactionResult, TtlOption, Value, WriteOptions,
+  CallOptions, Data, DeleteOptions, DeleteResult, KeyRange, LeaseOption, RedisReply, SetOptions, SetResult, Transaction,
+  TransactionResult, TtlOption, Value, WriteOptions,
 } from './types.js';
-import { Watch, type WatchOptions } from './watch.js';
+import { Watch, watchOptions, type WatchOptions } from './watch.js';
 
 /** The keys of a table. Each write is applied once, however often the client retries it. Concurrent calls have no order. */
-export class Table {
-  readonly name: string;
+export class Table extends Reader {
   readonly #scope: TableScope;
 
   /** @internal */
   constructor(scope: TableScope) {
-    this.name = scope.table;
+    super(scope);
     this.#scope = scope;
-  }
-
-  /** Returns null if the key is missing. */
-  async get(key: Data, options?: CallOptions): Promise<Value | null> {
-    const request = { key: check.bytes(key, 'the key') };
-    const response = await this.#scope.read(Kv.get, request.key, request, check.callOptions(options));
-    return response.found ? results.value(response) : null;
-  }
-
-  async exists(key: Data, options?: CallOptions): Promise<boolean> {
-    const request = { key: check.bytes(key, 'the key') };
-    return (await this.#scope.read(Kv.exists, request.key, request, check.callOptions(options))).found;
-  }
-
-  /** Like `get`, without the value, and for a key of any type. */
-  async timeToLive(key: Data, options?: CallOptions): Promise<Omit<Value, 'value'> | null> {
-    const request = { key: check.bytes(key, 'the key') };
-    const { found, version, remainingMillis } = await this.#scope.read(Kv.timeToLive, request.key, request, check.callOptions(options));
-    return found ? { version, ...results.ttl(remainingMillis) } : null;
   }
 
   async set(key: Data, value: Data, options?: SetOptions): Promise<SetResult> {
     const checked = requests.setOptions(options);
-    const { ttlMs: timeToLiveMillis, onlyIf: condition, returnPrevious } = checked;
-    const request = { key: check.bytes(key, 'the key'), value: check.bytes(value, 'the value'), timeToLiveMillis, condition, returnPrevious };
+    const { ttlMs: timeToLiveMillis, lease, onlyIf: condition, returnPrevious } = checked;
+    const request = { key: check.bytes(key, 'the key'), value: check.bytes(value, 'the value'), timeToLiveMillis, lease, condition, returnPrevious };
     const { applied, version, previous } = await this.#scope.write(Kv.set, request.key, request, checked);
     return returnPrevious ? { applied, version, previous: previousValue(previous) } : { applied, version };
   }
@@ -94,24 +79,10 @@ export class Table {
     return (await this.#scope.write(Kv.persist, request.key, request, requests.writeOptions(options))).existed;
   }
 
-  /** Like `get` for each key, in one call. Throws BatchError if some keys fail. */
-  async multiGet(keys: Data[], options?: CallOptions): Promise<(Value | null)[]> {
-    const checked = check.callOptions(options);
-    const request = { keys: requests.keys(keys, 'the keys') };
-    const backoff = this.#scope.connection.backoff(checked.signal);
-    for (;;) {
-      const { reads } = await this.#scope.read(Kv.multiGet, request.keys[0], request, checked);
-      // The call succeeds although the partitions of some keys are unavailable.
-      const unavailable = reads.find(({ error }) => error?.kind === KeyError_Kind.UNAVAILABLE)?.error;
-      if (!unavailable) return results.batch(reads, (read) => (read.found ? results.value(read) : null));
-      if (!(await backoff.pause())) throw results.keyError(unavailable);
-    }
-  }
-
   /** Returns the new versions. The batch is not atomic, and throws BatchError if some keys fail. */
-  async multiSet(entries: Iterable<readonly [Data, Data]>, options?: WriteOptions & TtlOption): Promise<bigint[]> {
-    const checked = requests.ttlOptions(options);
-    const request = { entries: requests.pairs(entries, 'the entries').map(([key, value]) => ({ key, value, timeToLiveMillis: checked.ttlMs })) };
+  async multiSet(entries: Iterable<readonly [Data, Data]>, options?: WriteOptions & TtlOption & LeaseOption): Promise<bigint[]> {
+    const { ttlMs: timeToLiveMillis, lease, ...checked } = requests.multiSetOptions(options);
+    const request = { entries: requests.pairs(entries, 'the entries').map(([key, value]) => ({ key, value, timeToLiveMillis, lease })) };
     const { writes, attempts } = await this.#scope.writeBatch(Kv.multiSet, request.entries[0]?.key, request, checked);
     return results.batch(writes, (write) => write.version, attempts);
   }
@@ -126,10 +97,19 @@ export class Table {
   /** Atomically runs `then` if all compares hold, and else `otherwise`. */
   async transaction(transaction: Transaction, options?: WriteOptions): Promise<TransactionResult> {
     const request = requests.transaction(transaction, 'the transaction');
-    const firstKey = request.compares?.[0]?.key ?? Object.values(request.thenOperations?.[0] ?? {})[0]?.key;
-    const response = await this.#scope.write(Kv.transaction, firstKey, request, requests.writeOptions(options));
-    const steps = response.results.map((each) => ({ ...results.value(each), existed: each.existed, number: each.number, length: Number(each.length) }));
-    return { succeeded: response.succeeded, version: response.version, results: steps };
+    const response = await this.#scope.write(Kv.transaction, keyOfTransaction(request), request, requests.writeOptions(options));
+    return { succeeded: response.succeeded, version: response.version, results: response.results.map(results.operation) };
+  }
+
+  /**
+   * Runs the function as a strictly serializable transaction, and returns its result.
+   *
+   * The function reads and writes through its argument. If something that it has read changes before the commit, it runs again,
+   * so it should have no other effects. An error aborts the transaction, and is thrown only if the reads that led to it are still
+   * valid. The writes are applied at most once, also if OutcomeUnknownError is thrown.
+   */
+  async transact<T>(body: (transaction: TransactionContext) => T | Promise<T>, options?: TransactOptions): Promise<T> {
+    return TransactionContext.run(this.#scope, body, options);
   }
 
   /** Runs a Redis command. An error reply throws RedisError. */
@@ -140,41 +120,6 @@ export class Table {
     const reply = response.reply ? results.redisReply(response.reply) : null;
     if (reply instanceof RedisError) throw reply;
     return reply;
-  }
-
-  /** Reads a range, or else the whole table. Each partition is read from one snapshot, except in an ordered scan of several. */
-  async *scan(options?: ScanOptions): AsyncGenerator<Entry, void> {
-    check.oneArgument(arguments.length);
-    const { limit, pageSize, ...checked } = requests.scanOptions(options);
-    let remaining = limit;
-    let cursor: Buffer | undefined;
-    while (remaining !== 0n) {
-      const isLastPage = remaining !== undefined && (pageSize === undefined || remaining < pageSize);
-      const page = await this.#page({ ...checked, limit: isLastPage ? remaining : pageSize, cursor });
-      yield* page.entries;
-      if (!page.cursor) return;
-      cursor = page.cursor;
-      if (remaining !== undefined) remaining -= BigInt(page.entries.length);
-    }
-  }
-
-  /** Reads one page of a scan, with at most `limit` entries. Any client can continue with its cursor. */
-  async scanPage(options?: ScanPageOptions): Promise<ScanPage> {
-    check.oneArgument(arguments.length);
-    return this.#page(requests.pageOptions(options));
-  }
-
-  async #page({ prefix, tag, start, end, signal, ...request }: ReturnType<typeof requests.pageOptions>): Promise<ScanPage> {
-    const { entries, cursor } = await this.#scope.read(Kv.scanPage, undefined, { range: { prefix, tag, start, end }, ...request }, { signal });
-    return { entries: entries.map(results.entry), ...(cursor.length > 0 && { cursor }) };
-  }
-
-  /** Estimates the number and the size of the keys of a range, or else of the whole table. */
-  async count(options?: KeyRange & CallOptions): Promise<KeyCount> {
-    check.oneArgument(arguments.length);
-    const { signal, ...range } = requests.countOptions(options);
-    const { keys, bytes, exact } = await this.#scope.read(Kv.count, undefined, { range }, { signal });
-    return { keys: Number(keys), bytes: Number(bytes), exact };
   }
 
   /** Removes all keys of a range, which must not be the whole table. This is not atomic: see DeleteRange in kv.proto. */
@@ -189,10 +134,25 @@ export class Table {
     await this.#scope.write(Kv.flush, undefined, {}, requests.writeOptions(options));
   }
 
+  /** Takes one state of the table, with every acknowledged write, and all or nothing of each transaction. Close it at the end. */
+  async snapshot(options?: SnapshotOptions): Promise<Snapshot> {
+    check.oneArgument(arguments.length);
+    return Snapshot.take(this.#scope, options);
+  }
+
   /** Watches a key, a prefix or else the whole table. Every write after the promise has resolved appears in the watch. */
   async watch(options?: WatchOptions): Promise<Watch> {
     check.oneArgument(arguments.length);
-    return Watch.open(this.#scope.connection, this.name, options);
+    return Watch.open(this.#scope.connection, this.name, watchOptions(options));
+  }
+
+  /**
+   * Takes a lease, and keeps it alive until it is revoked. The keys that are written with it vanish together when it ends.
+   *
+   * @param durationMs for how long the keys outlive a crashed holder: 1,000 to 86,400,000
+   */
+  async lease(durationMs = 10_000, options?: CallOptions): Promise<KeyLease> {
+    return KeyLease.grant(this.#scope.connection, this.name, check.millis(durationMs, 'durationMs'), check.callOptions(options).signal);
   }
 
   /** Waits for a lock. Locks are granted in the order of arrival, and are not reentrant. */

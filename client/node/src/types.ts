@@ -1,4 +1,5 @@
 import type { RedisError } from './errors.js';
+import type { KeyLease } from './lease.js';
 
 /** A key or a value. Strings are sent as UTF-8. */
 export type Data = string | Uint8Array;
@@ -18,13 +19,18 @@ export interface TtlOption {
   ttlMs?: number;
 }
 
+export interface LeaseOption {
+  /** A lease of the same table, or its id. The key is removed when that lease ends. */
+  lease?: KeyLease | string;
+}
+
 export interface DeleteOptions extends WriteOptions {
   onlyIf?: Condition;
   /** Whether the result has the key's `previous` value, also if the condition did not hold. */
   returnPrevious?: boolean;
 }
 
-export interface SetOptions extends DeleteOptions, TtlOption {}
+export interface SetOptions extends DeleteOptions, TtlOption, LeaseOption {}
 
 export interface SetResult {
   /** Whether the condition held. */
@@ -69,15 +75,20 @@ export interface KeyRange {
   end?: Data;
 }
 
-interface RangeReadOptions extends KeyRange, CallOptions {
-  ordered?: boolean;
+export interface OrderedReadOptions {
+  /** In descending order. Implies `ordered`. */
+  reverse?: boolean;
   keysOnly?: boolean;
+  limit?: number;
+}
+
+interface RangeReadOptions extends KeyRange, OrderedReadOptions, CallOptions {
+  ordered?: boolean;
   /**
    * Continues in a newer snapshot if the scan's own is lost: after 30 s without a request for a page, or with its node. Keys that
    * exist throughout are still returned once. Without this option, the scan is rejected with SCAN_EXPIRED.
    */
   relaxed?: boolean;
-  limit?: number;
 }
 
 export interface ScanOptions extends RangeReadOptions {
@@ -88,6 +99,8 @@ export interface ScanOptions extends RangeReadOptions {
 export interface ScanPageOptions extends RangeReadOptions {
   /** The cursor of the previous page, which had the same range and order. */
   cursor?: Uint8Array;
+  /** Whether the page has `unchanged`. Implies `ordered`, and must be the same for all pages. */
+  withCondition?: boolean;
 }
 
 export interface ScanPage {
@@ -95,6 +108,13 @@ export interface ScanPage {
   entries: Entry[];
   /** Absent in the last page. */
   cursor?: Buffer;
+  /** For `withCondition`: a compare for `Table.transaction`, which holds while the part of the range that this page covers is unchanged. */
+  unchanged?: RangeCompare;
+}
+
+export interface CountOptions extends KeyRange, CallOptions {
+  /** Counts the keys one by one, for which the client's timeout must leave time. */
+  exact?: boolean;
 }
 
 export interface KeyCount {
@@ -109,17 +129,23 @@ export type Condition = { exists: boolean } | { version: bigint } | { value: Dat
 
 export type Compare = { key: Data } & Condition;
 
+/** A `digest` comes from `ScanPage.unchanged`. */
+export type RangeCompare = { range: KeyRange } & ({ empty: boolean } | { digest: Uint8Array });
+
 export type Operation =
   | { get: Data }
-  | ({ set: Data; value: Data } & TtlOption)
+  | ({ set: Data; value: Data } & TtlOption & LeaseOption)
   | { delete: Data }
   | { append: Data; value: Data }
   | { increment: Data; amount?: number | bigint }
   | { expire: Data; ttlMs: number }
-  | { persist: Data };
+  | { persist: Data }
+  | ({ scan: KeyRange } & OrderedReadOptions)
+  | { count: KeyRange }
+  | { deleteRange: KeyRange };
 
 export interface Transaction {
-  when?: Compare[];
+  when?: (Compare | RangeCompare)[];
   then?: Operation[];
   otherwise?: Operation[];
 }
@@ -129,8 +155,19 @@ export interface TransactionResult {
   succeeded: boolean;
   /** The version of all keys that were written. 0 if there are none. */
   version: bigint;
-  /** For each executed operation. `value` is that of a get, `number` of an increment, and `length` of an append. */
-  results: (Value & { existed: boolean; number: bigint; length: number })[];
+  /** For each executed operation. */
+  results: OperationResult[];
+}
+
+/** `value` is that of a get, `number` of an increment, `length` of an append, `count` of a count, and `entries` of a scan. */
+export interface OperationResult extends Value {
+  existed: boolean;
+  number: bigint;
+  length: number;
+  count: number;
+  entries: Entry[];
+  /** For a scan: the range has keys beyond the limit. */
+  hasMore: boolean;
 }
 
 /**

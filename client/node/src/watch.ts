@@ -12,15 +12,24 @@ export interface WatchOptions extends CallOptions {
   prefix?: Data;
   /** The token of an earlier watch, to continue after it. Absent: begin now. */
   token?: Uint8Array;
+  /** Unless there is a token, begin with a 'listed' event for each key, and one 'end_of_listing'. Exactly the changes after that listing follow. */
+  list?: boolean;
 }
 
 /** A change. Event in kv.proto describes the kinds and the fields. */
 export interface WatchEvent {
-  kind: 'set' | 'delete' | 'expired' | 'expiry_changed' | 'range_deleted' | 'fields_changed' | 'patched';
+  kind: 'set' | 'delete' | 'expired' | 'expiry_changed' | 'range_deleted' | 'fields_changed' | 'patched' | 'listed' | 'end_of_listing';
   key: Buffer;
   value: Buffer;
   version: bigint;
+  /** The Unix epoch in a listing. */
   timestamp: Date;
+  /** The next event belongs to the same transaction, script or command, in the same partition. */
+  continues: boolean;
+  /** If the table has the option `previousValues`: the string that the change has replaced or removed. */
+  previous?: { value: Buffer; version: bigint };
+  /** For 'listed': as in an `Entry`. */
+  type?: string;
   /** At most the last Date, in the year 275760. */
   expiresAt?: Date;
   /** For 'range_deleted'. The range begins at `key`. */
@@ -31,7 +40,11 @@ export interface WatchEvent {
   patch?: { length: number; parts: { offset: number; data: Buffer }[] };
 }
 
-const watchOptions = check.options({ signal: check.signal, key: check.copiedBytes, prefix: check.copiedBytes, token: check.opaque });
+/** @internal */
+export const WATCHED = { signal: check.signal, key: check.copiedBytes, prefix: check.copiedBytes };
+
+/** @internal */
+export const watchOptions = check.options({ ...WATCHED, token: check.opaque, list: check.boolean });
 
 /** The range of a Date ends here. */
 const MAX_DATE_MS = 8.64e15;
@@ -58,8 +71,7 @@ export class Watch {
   #isClosed = false;
 
   /** @internal */
-  static async open(connection: Connection, table: string, options: unknown): Promise<Watch> {
-    const checked = watchOptions(options);
+  static async open(connection: Connection, table: string, checked: ReturnType<typeof watchOptions>): Promise<Watch> {
     if (checked.key !== undefined && checked.prefix !== undefined) throw new TypeError('watch either a key or a prefix');
     checked.signal?.throwIfAborted();
     const watch = new Watch(connection, table, checked);
@@ -74,13 +86,13 @@ export class Watch {
     return watch;
   }
 
-  private constructor(connection: Connection, table: string, { key, prefix, token, signal }: ReturnType<typeof watchOptions>) {
+  private constructor(connection: Connection, table: string, { key, prefix, token, list, signal }: ReturnType<typeof watchOptions>) {
     this.#connection = connection;
     this.#token = token ?? Buffer.alloc(0);
     const what = key === undefined ? { prefix: prefix ?? Buffer.alloc(0) } : { key };
     const resume = () => {
       this.#duplicates.beginStream();
-      return { table, ...what, token: this.#token };
+      return { table, ...what, list, token: this.#token };
     };
     this.#responses = connection.stream(Kv.watch, resume, this.#cancel.signal, true);
     const abort = () => this.#end(signal?.reason);
@@ -191,6 +203,8 @@ export class Duplicates {
 
   /** Records the event, and returns whether it is new. */
   admit(event: Event): boolean {
+    // Such an event has no position, and is never sent again, because each response of a listing has a token.
+    if (event.kind === Event_Kind.LISTED || event.kind === Event_Kind.END_OF_LISTING) return true;
     const { index } = event;
     let last = this.#last.get(event.partition);
     if (!last || index > last.index) this.#last.set(event.partition, (last = { index, delivered: new Map(), received: new Map() }));
@@ -206,8 +220,10 @@ export class Duplicates {
 
 function watchEvent(event: Event): WatchEvent {
   const kind = enumName(Event_Kind, event.kind) as WatchEvent['kind'];
-  const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields } = event;
-  const result: WatchEvent = { kind, key, value, version: event.version, timestamp: new Date(Number(event.timestampMillis)) };
+  const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields, previous, continues } = event;
+  const result: WatchEvent = { kind, key, value, version: event.version, timestamp: new Date(Number(event.timestampMillis)), continues };
+  if (previous) result.previous = { value: previous.value, version: previous.version };
+  if (kind === 'listed') result.type = enumName(ValueType, event.type);
   if (event.expiresAtMillis !== undefined) result.expiresAt = new Date(Math.min(Number(event.expiresAtMillis), MAX_DATE_MS));
   if (kind === 'range_deleted') result.range = { to, firstSlot, lastSlot };
   if (kind === 'fields_changed') result.collection = { type: enumName(ValueType, event.type), command, fields, hasMoreFields };

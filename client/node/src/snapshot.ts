@@ -1,0 +1,66 @@
+import { Kv } from './api.js';
+import * as check from './checks.js';
+import { AittaError } from './errors.js';
+import type { TakeSnapshotResponse } from './generated/aitta/v1/kv.js';
+import { Reader } from './reader.js';
+import * as requests from './requests.js';
+import { keyOfRange } from './routes.js';
+import type { TableScope } from './scope.js';
+import type { CallOptions, KeyRange } from './types.js';
+import { Watch, WATCHED, type WatchOptions } from './watch.js';
+
+/** `prefix` and `tag` name the keys that will be read. If these have one hash tag, the snapshot involves only one partition. */
+export interface SnapshotOptions extends Pick<KeyRange, 'prefix' | 'tag'>, CallOptions {
+  /** The time after which the snapshot is closed: by default five minutes, and at most one hour. */
+  lifetimeMs?: number;
+}
+
+const CLOSE_TIMEOUT_MS = 5_000;
+
+const watchOptions = check.options(WATCHED);
+
+/** One state of a table. When it is gone, reads are rejected with SNAPSHOT_EXPIRED. */
+export class Snapshot extends Reader {
+  readonly #scope: TableScope;
+  readonly #taken: TakeSnapshotResponse;
+  #closed?: Promise<void>;
+
+  /** @internal */
+  static async take(scope: TableScope, options: unknown): Promise<Snapshot> {
+    const { signal, lifetimeMs, ...range } = requests.snapshotOptions(options);
+    const taken = await scope.read(Kv.takeSnapshot, keyOfRange(range), { range, lifetimeMillis: lifetimeMs }, { signal });
+    return new Snapshot(scope.withReading({ snapshot: taken.snapshot }), taken);
+  }
+
+  private constructor(scope: TableScope, taken: TakeSnapshotResponse) {
+    super(scope);
+    this.#scope = scope;
+    this.#taken = taken;
+  }
+
+  /** Watches exactly the changes after the snapshot. That also works once the snapshot is closed. */
+  async watch(options?: Omit<WatchOptions, 'token' | 'list'>): Promise<Watch> {
+    check.oneArgument(arguments.length);
+    return Watch.open(this.#scope.connection, this.name, { ...watchOptions(options), token: this.#taken.watchToken });
+  }
+
+  /** If no node can be reached, the snapshot is closed at the end of its lifetime. */
+  close(): Promise<void> {
+    return (this.#closed ??= this.#sendClose());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #sendClose() {
+    const { connection } = this.#scope;
+    try {
+      const timeoutMs = Math.min(CLOSE_TIMEOUT_MS, connection.timeoutMs);
+      await connection.call(Kv.closeSnapshot, { table: this.name, snapshot: this.#taken.snapshot }, { timeoutMs });
+    } catch (error) {
+      // The snapshot will expire, so the caller has nothing to do about a failure.
+      if (!(error instanceof AittaError)) throw error;
+    }
+  }
+}

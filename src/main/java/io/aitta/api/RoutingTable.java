@@ -6,6 +6,7 @@ import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
 import io.aitta.partition.replica.requests.Response;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
@@ -249,11 +250,20 @@ public final class RoutingTable {
                 .build();
     }
 
-    /** For each partition, the highest log index at which one of these writes was applied or, if FAST, appended. */
+    /** For each partition, the highest log index at which one of these writes was applied, locked or, if FAST, appended. */
     public static List<Position> positions(List<Response> responses) {
         var indexes = new TreeMap<PartitionId, Long>();
-        responses.forEach(
-                response -> indexes.merge(response.partition(), response.reply().index(), Math::max));
+        for (Response response : responses) {
+            PartitionId partition = response.partition();
+            if (!partition.isCoordinator()) {
+                indexes.merge(partition, response.reply().index(), Math::max);
+            } else if (response.reply() instanceof WriteReply.Done done) {
+                done.decode()
+                        .getLockedAtList()
+                        .forEach(lock ->
+                                indexes.merge(partition.sibling(lock.getPartition()), lock.getIndex(), Math::max));
+            }
+        }
         return indexes.entrySet().stream()
                 .filter(index -> index.getValue() != 0)
                 .map(index -> position(index.getKey(), index.getValue()))

@@ -86,6 +86,11 @@ public final class TableRoutes {
         return TableInfo.hasReplaced(table, earlierTableEpoch);
     }
 
+    /** Whether a load has created this generation. */
+    public boolean beginsWithLoad() {
+        return hasReplaced(0);
+    }
+
     public int partitions() {
         return ids.length;
     }

@@ -44,6 +44,9 @@ public final class GrpcWrite<Q extends Message> {
 
         void timeToLive(long millis, String field);
 
+        /** @param id empty if the write has no lease */
+        void lease(String id, String field);
+
         /** @param parts the number of compares and operations */
         void transactionSize(long parts);
 

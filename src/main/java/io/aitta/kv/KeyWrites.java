@@ -6,6 +6,7 @@ import static io.aitta.kv.GrpcWrite.ofKey;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.HashValue;
@@ -43,7 +44,12 @@ import org.jspecify.annotations.Nullable;
 record KeyWrites(
         KeySpace keys, TableSettings table, @Nullable CommandTable commands) {
     static final List<GrpcWrite<?>> ALL = List.of(
-            ofKey(SetRequest.getDefaultInstance(), GROW, KeyWrites::checkSet, KeyWrites::set)
+            new GrpcWrite<>(
+                            SetRequest.getDefaultInstance(),
+                            KeyWrites::keysOf,
+                            set -> true,
+                            KeyWrites::checkSet,
+                            KeyWrites::set)
                     .ifFast(set -> SetResponse.newBuilder()
                             .setApplied(!set.hasCondition())
                             .build()),
@@ -60,7 +66,13 @@ record KeyWrites(
 
     private static final String NEEDS_FIELDS = "there must be a field, and each must have a value";
 
+    private static List<ByteString> keysOf(SetRequest set) {
+        return set.getLease().isEmpty() ? List.of(set.getKey()) : List.of(set.getKey(), LeaseKeys.of(set.getLease()));
+    }
+
     private static void checkSet(SetRequest request, Checks checks) {
+        checks.key(request.getKey(), "key");
+        checks.lease(request.getLease(), "lease");
         checks.value(request.getValue(), "value");
         if (request.hasCondition()) {
             checks.condition(request.getCondition(), "condition");
@@ -77,8 +89,17 @@ record KeyWrites(
             return response.setVersion(keys.versionOf(key)).build();
         }
         long timeToLive = timeToLive(request.hasTimeToLiveMillis(), request.getTimeToLiveMillis());
-        keys.put(key, request.getValue(), keys.expiresAt(timeToLive));
+        put(key, request.getValue(), timeToLive, request.getLease());
         return response.setApplied(true).setVersion(keys.version()).build();
+    }
+
+    /** @param lease empty for none */
+    void put(ByteString key, ByteString value, long timeToLiveMillis, String lease) throws Rejected {
+        if (lease.isEmpty()) {
+            keys.put(key, value, keys.expiresAt(timeToLiveMillis));
+        } else {
+            LeaseMembers.put(keys, lease, key, value, keys.expiresAt(timeToLiveMillis));
+        }
     }
 
     private static void checkDelete(DeleteRequest request, Checks checks) {

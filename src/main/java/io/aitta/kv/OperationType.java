@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.Protos;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
@@ -72,6 +73,15 @@ record OperationType(
                                 commands.run(operation, keys, outcome);
                             }
                         }));
+        TYPES.put(
+                KindCase.LEASE,
+                new OperationType(
+                        (operation, commands) ->
+                                List.of(LeaseKeys.of(operation.getLease().getId())),
+                        (operation, commands) -> !operation.getLease().hasDeleteAtMost(),
+                        (operation, commands) -> !operation.getLease().getId().isEmpty(),
+                        (operation, commands, keys, outcome) ->
+                                outcome.setLease(LeaseMembers.run(keys, operation.getLease()))));
         // An unbounded range is valid and covers all keys.
         addKeyless(
                 KindCase.DELETE_RANGE,

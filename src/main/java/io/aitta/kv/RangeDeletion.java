@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.MeteredRows;
@@ -16,7 +17,8 @@ import java.util.function.IntPredicate;
 /**
  * Decides how the keys of a span are deleted. The keys are spread over up to 256 buckets, and each range tombstone
  * slows down reads until it is compacted. So a bucket gets a range tombstone only if the span has many keys there, or a
- * collection or string with separate rows. Otherwise its keys are deleted one by one.
+ * collection or string with separate rows. Otherwise its keys are deleted one by one. A bucket with
+ * {@link LeaseKeys} gets range tombstones too, which replicas put around those keys.
  */
 final class RangeDeletion {
     /** The span's keys in a bucket are deleted one by one if their row keys total at most this many bytes. */
@@ -62,6 +64,7 @@ final class RangeDeletion {
                     keys.add(RowLayout.keyIn(key));
                     bytes[0] += key.length;
                     return bytes[0] <= LISTED_BYTES_PER_BUCKET
+                            && !LeaseKeys.contains(keys.getLast())
                             && rows.hasHeadroom()
                             && PackedRows.separateRows(rows.parse(StoredValue.parser(), row)) == 0;
                 });

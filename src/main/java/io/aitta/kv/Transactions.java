@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.kv.GrpcWrite.Checks;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RangeDigest;
 import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.kv.space.KeySpace;
@@ -49,6 +50,11 @@ final class Transactions {
                                 ? RangeUse.of(compare.getRangeCondition()).anchor()
                                 : compare.getKey()));
         operations(request).forEach(operation -> keys.add(keyOf(operation)));
+        for (var operation : operations(request)) {
+            if (!operation.getSet().getLease().isEmpty()) {
+                keys.add(LeaseKeys.of(operation.getSet().getLease()));
+            }
+        }
         return keys;
     }
 
@@ -174,7 +180,10 @@ final class Transactions {
         String field = place + "." + Ascii.toLowerCase(operation.getKindCase().name());
         switch (operation.getKindCase()) {
             case GET, DELETE, INCREMENT, PERSIST -> {}
-            case SET -> checks.value(operation.getSet().getValue(), field + ".value");
+            case SET -> {
+                checks.value(operation.getSet().getValue(), field + ".value");
+                checks.lease(operation.getSet().getLease(), field + ".lease");
+            }
             case APPEND -> checks.value(operation.getAppend().getValue(), field + ".value");
             case EXPIRE ->
                 checks.timeToLive(operation.getExpire().getTimeToLiveMillis(), field + ".time_to_live_millis");
@@ -244,7 +253,7 @@ final class Transactions {
             case SET -> {
                 var set = operation.getSet();
                 long timeToLive = writes.timeToLive(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
-                keys.put(key, set.getValue(), keys.expiresAt(timeToLive));
+                writes.put(key, set.getValue(), timeToLive, set.getLease());
             }
             case DELETE -> keys.delete(key);
             case APPEND ->

@@ -11,6 +11,7 @@ import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
@@ -276,8 +277,26 @@ final class WriteView extends KeySpace {
 
     @Override
     public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
+        long lease = event.isInPlace()
+                ? row(key).filter(old -> !isExpired(old))
+                        .map(StoredValue::getLease)
+                        .orElse(0L)
+                : 0;
+        put(key, value, expiresAtMillis, event, lease);
+    }
+
+    @Override
+    public void putLeased(ByteString key, ByteString value, long expiresAtMillis, long lease) {
+        put(key, value, expiresAtMillis, KeyspaceEvent.IMPLIED, lease);
+    }
+
+    private void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event, long lease) {
         requireStorable(key);
+        if (LeaseKeys.contains(key)) {
+            throw new MeteredRows.LimitExceeded(ErrorReason.BAD_LEASE, "the key is reserved for a lease; use another");
+        }
         var change = change(Change.Kind.SET, key)
+                .setLease(lease)
                 .setEvent(event.text())
                 .setValue(value)
                 .setExpiresAtMillis(expiresAtMillis);
@@ -299,7 +318,8 @@ final class WriteView extends KeySpace {
     @Override
     public void putCollection(Change.Builder change) {
         requireStorable(change.getKey());
-        row(change.getKey()).ifPresent(old -> OldValues.replaceExpiry(old, change));
+        row(change.getKey())
+                .ifPresent(old -> OldValues.replaceExpiry(old, change).setLease(old.getLease()));
         mayHoldCollections = true;
         rows().countLogged(-writes.dropSupersededMetadata(change.getKey()));
         add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));
@@ -344,6 +364,7 @@ final class WriteView extends KeySpace {
                 .setType(old.getType())
                 .setFieldCount(old.getFields())
                 .setPackedRows(old.getPackedRows())
+                .setLease(old.getLease())
                 .setExpiresAtMillis(expiresAtMillis);
         add(OldValues.replaceExpiry(old, change));
         return true;

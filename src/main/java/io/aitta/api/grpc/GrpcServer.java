@@ -12,7 +12,9 @@ import io.aitta.api.CommandService;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.locks.LeaseService;
 import io.aitta.api.locks.LockService;
+import io.aitta.api.locks.ReaperService;
 import io.aitta.api.watch.BackupService;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.types.CollectionCodec;
@@ -145,14 +147,15 @@ public final class GrpcServer {
                 services.commands(),
                 services.collections(),
                 services.routing(),
-                admission.limits());
-        var locks = new LockService(
+                admission.limits(),
+                system.executionContext());
+        var leases = new LeaseService(
                 kv,
                 services.partitions(),
-                services.changes(),
                 services.routing(),
                 new RequestValidator(admission.limits()),
                 system.executionContext());
+        var locks = new LockService(leases, services.changes());
         var rpcs = bind(services, kv, locks, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, live, recorder);
         var served = rpcs.stream()
@@ -169,9 +172,9 @@ public final class GrpcServer {
             if (failure != null) {
                 throw BindFailures.explained(host, settings.port(), "--grpc-port", failure);
             }
-            Source.tick(LockService.REAP_INTERVAL, LockService.REAP_INTERVAL, locks)
+            Source.tick(ReaperService.INTERVAL, ReaperService.INTERVAL, new ReaperService(leases))
                     .via(streams.flow())
-                    .runForeach(LockService::reap, system);
+                    .runForeach(ReaperService::tick, system);
             return new GrpcServer(rpcs, listener, binding, admission, streams, authorizer, system.executionContext());
         });
     }

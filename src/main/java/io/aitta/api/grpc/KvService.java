@@ -1,15 +1,5 @@
 package io.aitta.api.grpc;
 
-import io.aitta.proto.v1.RevokeLeaseResponse;
-import io.aitta.proto.v1.RevokeLeaseRequest;
-import io.aitta.proto.v1.KeepAliveResponse;
-import io.aitta.proto.v1.KeepAliveRequest;
-import io.aitta.proto.v1.GrantLeaseResponse;
-import io.aitta.proto.v1.GrantLeaseRequest;
-import io.aitta.proto.v1.CloseSnapshotResponse;
-import io.aitta.proto.v1.CloseSnapshotRequest;
-import io.aitta.proto.v1.TakeSnapshotResponse;
-import io.aitta.proto.v1.TakeSnapshotRequest;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -20,6 +10,7 @@ import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.Reads;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
+import io.aitta.api.locks.LeaseService;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.watch.WatchService;
@@ -29,6 +20,8 @@ import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.AppendResponse;
+import io.aitta.proto.v1.CloseSnapshotRequest;
+import io.aitta.proto.v1.CloseSnapshotResponse;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.CountResponse;
 import io.aitta.proto.v1.DeleteRangeRequest;
@@ -48,8 +41,12 @@ import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.GetTimeResponse;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.GrantLeaseResponse;
 import io.aitta.proto.v1.IncrementRequest;
 import io.aitta.proto.v1.IncrementResponse;
+import io.aitta.proto.v1.KeepAliveRequest;
+import io.aitta.proto.v1.KeepAliveResponse;
 import io.aitta.proto.v1.KeyDelete;
 import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KeyRead;
@@ -66,12 +63,16 @@ import io.aitta.proto.v1.PersistResponse;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
 import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.proto.v1.RevokeLeaseResponse;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
 import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetFieldsResponse;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
+import io.aitta.proto.v1.TakeSnapshotRequest;
+import io.aitta.proto.v1.TakeSnapshotResponse;
 import io.aitta.proto.v1.TimeToLiveRequest;
 import io.aitta.proto.v1.TimeToLiveResponse;
 import io.aitta.proto.v1.TransactionRequest;
@@ -81,6 +82,7 @@ import io.aitta.proto.v1.WatchResponse;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -102,6 +104,7 @@ record KvService(
         RangeService ranges,
         WatchService watches,
         ExpiryClock clock,
+        Executor threads,
         Call call)
         implements Kv {
     static Function<Call, KvService> factory(
@@ -110,7 +113,8 @@ record KvService(
             CommandService commands,
             CollectionCodec collections,
             Routing routing,
-            LimitSettings limits) {
+            LimitSettings limits,
+            Executor threads) {
         var validator = new RequestValidator(limits);
         var clock = new ExpiryClock(partitions);
         var reads = new Reads(routing, validator, clock);
@@ -120,7 +124,7 @@ record KvService(
         var ranges = new RangeService(partitions, routing, validator, commands);
         var watches = new WatchService(changes, routing, validator, collections);
         return call -> new KvService(
-                partitions, routing, reads, writes, batches, commands, scans, ranges, watches, clock, call);
+                partitions, routing, reads, writes, batches, commands, scans, ranges, watches, clock, threads, call);
     }
 
     /** Runs a request that waits out the switch of a load. */
@@ -351,17 +355,21 @@ record KvService(
 
     @Override
     public CompletionStage<GrantLeaseResponse> grantLease(GrantLeaseRequest request) {
-        throw new UnsupportedOperationException("TODO");
+        return leases().grant(request, call);
     }
 
     @Override
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request) {
-        throw new UnsupportedOperationException("TODO");
+        return leases().keepAlive(request, call);
     }
 
     @Override
     public CompletionStage<RevokeLeaseResponse> revokeLease(RevokeLeaseRequest request) {
-        throw new UnsupportedOperationException("TODO");
+        return leases().revoke(request, call);
+    }
+
+    private LeaseService leases() {
+        return new LeaseService(sameCall -> this, partitions, routing, writes.validator(), threads);
     }
 
     /**

@@ -59,7 +59,7 @@ final class RequestKeys {
             TransactionOperation.Scan.getDescriptor(),
             TransactionOperation.Count.getDescriptor());
 
-    /** The requests that name no key. A lease belongs to whoever knows its id, and a write attaches only the writer's keys. */
+    /** The requests that name no key. A lease serves only the user who has taken it, so it has only that user's keys. */
     private static final Set<Descriptor> WITHOUT_KEYS = Set.of(
             GrantLeaseRequest.getDescriptor(), KeepAliveRequest.getDescriptor(), RevokeLeaseRequest.getDescriptor());
 

@@ -13,7 +13,9 @@ import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -22,6 +24,7 @@ import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyDelete;
@@ -34,6 +37,7 @@ import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.MultiGetResponse;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.MultiSetResponse;
+import io.aitta.proto.v1.SetRequest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -74,6 +78,9 @@ public record BatchService(
             KeyValue entry = request.getEntries(i);
             checks.key(entry.getKey(), "entries[" + i + "].key");
             checks.value(entry.getValue(), "entries[" + i + "].value", table);
+            if (!entry.getLease().isEmpty()) {
+                checkLease(entry, "entries[" + i + "].lease", table, call);
+            }
             total += entry.getKey().size()
                     + entry.getValue().size()
                     + entry.getCollection().getSerializedSize();
@@ -94,7 +101,7 @@ public record BatchService(
                 continue;
             }
             places.put(entry.getKey(), places.size());
-            writes.add(table.write(entry.getKey(), id.addTo(operation(request, i, table), entry.getKey(), 0)));
+            writes.add(write(entry, id.addTo(operation(request, i, table), entry.getKey(), 0), table));
         }
         return partitions
                 .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())
@@ -109,11 +116,34 @@ public record BatchService(
                 });
     }
 
+    private void checkLease(KeyValue entry, String field, TableRoutes table, Call call) {
+        if (entry.hasCollection()) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_LEASE, field, "only a string can have a lease, not a collection");
+        }
+        checks.lease(entry.getLease(), field, table, call);
+    }
+
+    private static Write write(KeyValue entry, byte[] operation, TableRoutes table) {
+        if (entry.getLease().isEmpty()) {
+            return table.write(entry.getKey(), operation);
+        }
+        var slots = KeySlots.of(List.of(entry.getKey(), LeaseKeys.of(entry.getLease())));
+        return Write.toKeys(table.idOf(slots), slots, operation);
+    }
+
     private byte[] operation(MultiSetRequest request, int index, TableRoutes table) {
         KeyValue entry = request.getEntries(index);
         long timeToLive = entry.hasTimeToLiveMillis() ? entry.getTimeToLiveMillis() : table.defaultTimeToLiveMillis();
         var stamp = RequestValidator.stamp(request.getHeader(), index);
-        if (!entry.hasCollection()) {
+        if (!entry.getLease().isEmpty()) {
+            var set = SetRequest.newBuilder()
+                    .setKey(entry.getKey())
+                    .setValue(entry.getValue())
+                    .setTimeToLiveMillis(timeToLive)
+                    .setLease(entry.getLease());
+            return Operations.encode(Operation.newBuilder().setSet(set).setTable(checks.settings(table)), stamp);
+        } else if (!entry.hasCollection()) {
             return Operations.set(entry.getKey(), entry.getValue(), timeToLive, stamp);
         }
         var command =

@@ -2,10 +2,13 @@ package io.aitta.api.keys;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.api.Call;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.TableNames;
 import io.aitta.api.TableRoutes;
+import io.aitta.common.Feature;
 import io.aitta.common.Names;
+import io.aitta.kv.LeaseMembers;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.record.v1.SessionStamp;
@@ -39,7 +42,7 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /** The table settings that the primary needs to evaluate a request. */
-    TableSettings settings(TableRoutes table) {
+    public TableSettings settings(TableRoutes table) {
         return TableSettings.newBuilder()
                 .setDefaultTimeToLiveMillis(table.defaultTimeToLiveMillis())
                 .setMaxValueBytes(maxValueBytes(table))
@@ -81,6 +84,24 @@ public record RequestValidator(LimitSettings limits) {
                     ErrorReason.BAD_TIME_TO_LIVE,
                     field,
                     "a time to live is at least 1 ms; use Persist to remove it, or Delete to remove the key");
+        }
+    }
+
+    /** @param field the request field that needs the feature, or the method's name if the whole method needs it */
+    public void feature(Feature feature, String field, TableRoutes table) {
+        if (!feature.isEnabledAt(table.clusterVersion())) {
+            throw ApiException.inField(ErrorReason.UPGRADE_NOT_FINALIZED, field, feature.notEnabled("'" + field + "'"));
+        }
+    }
+
+    /** @param id empty if the write has no lease */
+    void lease(String id, String field, TableRoutes table, Call call) {
+        if (id.isEmpty()) {
+            return;
+        }
+        feature(Feature.KEY_LEASES, field, table);
+        if (!LeaseId.parse(id, field).isOf(call.context().user())) {
+            throw ApiException.inField(ErrorReason.LEASE_NOT_FOUND, field, LeaseMembers.notFound());
         }
     }
 

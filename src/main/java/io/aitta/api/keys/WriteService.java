@@ -34,7 +34,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var write = GrpcWrite.of(request);
         var header = write.header(request);
         TableRoutes table = validator.writable(write.table(request), header, routing.now());
-        write.check(request, new Checks(validator, table));
+        write.check(request, new Checks(validator, table, call));
         var keys = write.keys(request);
         var operation = write.operation(request).setTable(validator.settings(table));
         var slots = Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
@@ -64,7 +64,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         return asWrite.send(partitions, call);
     }
 
-    private record Checks(RequestValidator validator, TableRoutes table) implements GrpcWrite.Checks {
+    private record Checks(RequestValidator validator, TableRoutes table, Call call) implements GrpcWrite.Checks {
         @Override
         public void key(ByteString key, String field) {
             validator.key(key, field);
@@ -96,15 +96,18 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         }
 
         @Override
+        public void lease(String id, String field) {
+            validator.lease(id, field, table, call);
+        }
+
+        @Override
         public void transactionSize(long parts) {
             validator.transactionSize(parts);
         }
 
         @Override
         public void feature(Feature feature, String field) {
-            if (!feature.isEnabledAt(table.clusterVersion())) {
-                reject(ErrorReason.UPGRADE_NOT_FINALIZED, field, feature.notEnabled("'" + field + "'"));
-            }
+            validator.feature(feature, field, table);
         }
 
         @Override

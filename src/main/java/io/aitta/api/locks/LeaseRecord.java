@@ -8,11 +8,11 @@ import io.aitta.proto.v1.TransactionRequest;
 import java.util.Optional;
 
 /**
- * The transactions that create and remove the lease record of a lock. Each also counts the bytes of all records of the lock's
+ * The transactions that create and remove the lease record of a lock, or of a lease of keys. Each also counts the bytes of all records of the
  * table. They are limited, because {@code _meta} accepts writes even when a disk is nearly full.
  */
 record LeaseRecord(LockKeys lock) {
-    /** Enough for about 90,000 ordinary locks. Calls in flight can exceed it by their own records. */
+    /** Enough for about 90,000 leases or ordinary locks. Calls in flight can exceed it by their own records. */
     static final long MAX_TABLE_BYTES = 32 << 20;
 
     /** Followed by a table's name. */
@@ -38,7 +38,8 @@ record LeaseRecord(LockKeys lock) {
         return change(Optional.of(claim), Optional.empty());
     }
 
-    private TransactionRequest.Builder change(Optional<Claim> earlier, Optional<Claim> next) {
+    /** Like {@link #replace}, whatever the record's version is. */
+    TransactionRequest.Builder change(Optional<Claim> earlier, Optional<Claim> next) {
         var lease = lock.lease();
         var count = TransactionOperation.Increment.newBuilder()
                 .setKey(usedBytesKey())

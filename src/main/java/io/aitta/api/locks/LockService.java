@@ -11,17 +11,15 @@ import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.TableNames;
 import io.aitta.api.keys.RequestValidator;
-import io.aitta.common.Feature;
 import io.aitta.common.Names;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.Kv;
 import io.aitta.proto.v1.Locking;
 import io.aitta.proto.v1.ObserveRequest;
 import io.aitta.proto.v1.ObserveResponse;
@@ -42,64 +40,35 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.javadsl.Source;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Serves {@code Locking} on one node, and connects the {@link LockWaiters} of each lock with its table. Thread-safe. */
 public final class LockService {
-    /** How often {@link #reap} must be called. */
-    public static final Duration REAP_INTERVAL = Duration.ofSeconds(1);
-
-    private static final Logger LOG = LoggerFactory.getLogger(LockService.class);
-
     /** The deadline of the transactions that waiting calls share. It covers the election of a primary. */
     private static final Duration DEADLINE = Duration.ofSeconds(5);
 
     private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
-    private static final long MIN_LEASE_MILLIS = 1_000;
-    static final long MAX_LEASE_MILLIS = 86_400_000;
     private static final int MAX_HOLDER_BYTES = 4_096;
 
-    private final Function<Call, ? extends Kv> kv;
-    private final MetaTable meta;
+    private final LeaseService service;
     private final ChangeAccess changes;
     private final Routing routing;
     private final RequestValidator validator;
-    private final Executor threads;
 
     /** The locks for which calls wait. */
     @GuardedBy("this")
     private final Map<LockKeys, WaitedLock> waited = new HashMap<>();
 
-    /** Only the pass in progress uses it. */
-    private final LeaseReaper reaper = new LeaseReaper();
-
-    private final AtomicBoolean isReaping = new AtomicBoolean();
-
-    /** An index at which {@code _meta} had no lease records. While it stays there, a pass needs no scan. */
-    private volatile long idleIndex = -1;
-
-    /** @param threads may wait for a read of the store */
-    public LockService(
-            Function<Call, ? extends Kv> kv,
-            PartitionAccess partitions,
-            ChangeAccess changes,
-            Routing routing,
-            RequestValidator validator,
-            Executor threads) {
-        this.kv = kv;
-        meta = new MetaTable(partitions);
+    public LockService(LeaseService service, ChangeAccess changes) {
+        this.service = service;
         this.changes = changes;
-        this.routing = routing;
-        this.validator = validator;
-        this.threads = threads;
+        routing = service.routing();
+        validator = service.validator();
     }
 
     /** The service for one call. Its methods throw {@link ApiException}, or fail their results with one. */
@@ -122,13 +91,13 @@ public final class LockService {
             @Override
             public CompletionStage<RenewResponse> renew(RenewRequest request) {
                 var keys = keysOf(request.getTable(), request.getKey());
-                return leases(step -> run(step, call)).renew(keys, checked(request.getClaim()));
+                return leases(step -> service.run(step, call)).renew(keys, checked(request.getClaim()));
             }
 
             @Override
             public CompletionStage<ReleaseResponse> release(ReleaseRequest request) {
                 var keys = keysOf(request.getTable(), request.getKey());
-                return leases(step -> run(step, call))
+                return leases(step -> service.run(step, call))
                         .release(keys, checked(request.getClaim()))
                         .thenApply(released -> ReleaseResponse.getDefaultInstance());
             }
@@ -148,13 +117,17 @@ public final class LockService {
             throw TableNames.unknown(table, routing.now().topology());
         }
         validator.key(key, "key");
+        if (LeaseKeys.contains(key)) {
+            throw ApiException.inField(ErrorReason.BAD_LEASE, "key", "the key is reserved for a lease; use another");
+        }
         return new LockKeys(table, key);
     }
 
     private static Claim checked(Claim claim) {
         if (!ID.matcher(claim.getId()).matches()) {
             throw badClaim("id", "must have 1 to 64 letters, digits, '-' and '_', as a random UUID does");
-        } else if (claim.getLeaseMillis() < MIN_LEASE_MILLIS || claim.getLeaseMillis() > MAX_LEASE_MILLIS) {
+        } else if (claim.getLeaseMillis() < LeaseService.MIN_LEASE_MILLIS
+                || claim.getLeaseMillis() > LeaseService.MAX_LEASE_MILLIS) {
             throw badClaim("lease_millis", "must be between one second and one day");
         } else if (claim.getHolderBytes().size() > MAX_HOLDER_BYTES) {
             throw badClaim("holder", "must have at most " + MAX_HOLDER_BYTES + " bytes");
@@ -167,58 +140,12 @@ public final class LockService {
     }
 
     private Leases leases(Function<TransactionRequest, CompletionStage<TransactionResponse>> run) {
-        return new Leases(run, hasLeaseRecords());
-    }
-
-    private boolean hasLeaseRecords() {
-        return Feature.LEASE_RECORDS.isEnabledAt(routing.now().topology().getClusterVersion());
-    }
-
-    private int recoveries() {
-        var table = routing.now().find(PartitionId.META.table());
-        return table == null ? 0 : table.recoveries();
-    }
-
-    /** Begins a pass of the {@link LeaseReaper}, if this node has a replica of {@code _meta}. Does not block. */
-    public void reap() {
-        long index = meta.localIndex();
-        if (index < 0 || index == idleIndex || !hasLeaseRecords() || !isReaping.compareAndSet(false, true)) {
-            return;
-        }
-        meta.leases(System.nanoTime() + DEADLINE.toNanos())
-                .thenComposeAsync(
-                        rows -> {
-                            int recoveries = recoveries();
-                            idleIndex = rows.isEmpty() && recoveries == 0 ? index : -1;
-                            return reaper.reap(rows, System.nanoTime(), recoveries, leases(this::run));
-                        },
-                        threads)
-                .whenComplete((done, failure) -> {
-                    isReaping.set(false);
-                    if (failure != null) {
-                        LOG.debug("Some expired leases were not removed, and are left to the next pass", failure);
-                    }
-                });
-    }
-
-    /** Every call of this service may be repeated, so its errors say so. */
-    private CompletionStage<TransactionResponse> run(TransactionRequest request, Call call) {
-        boolean isOfLease = request.getTable().equals(PartitionId.META.table());
-        // A read may wait for the store, which the thread that has completed the previous step must not.
-        return CompletableFuture.completedFuture(request)
-                .thenComposeAsync(
-                        step -> isOfLease
-                                ? meta.run(step, call)
-                                : kv.apply(call).transaction(step),
-                        threads)
-                .exceptionally(failure -> {
-                    throw ApiException.of(failure).ofRepeatableRequest();
-                });
+        return new Leases(run, service.hasRecords());
     }
 
     /** Runs a transaction for a stream, whose client has not set its deadline. */
     private CompletionStage<TransactionResponse> run(TransactionRequest request) {
-        return run(request, Call.ofOtherPort(System.nanoTime() + DEADLINE.toNanos()))
+        return service.run(request, Call.ofOtherPort(System.nanoTime() + DEADLINE.toNanos()))
                 .exceptionally(failure -> {
                     throw ApiException.of(failure).ofOwnDeadline();
                 });
@@ -275,7 +202,7 @@ public final class LockService {
 
     private final class WaitedLock implements LockWaiters.Environment {
         private final LockKeys keys;
-        private final Executor inOrder = MoreExecutors.newSequentialExecutor(threads);
+        private final Executor inOrder = MoreExecutors.newSequentialExecutor(service.threads());
         private final LockWaiters waiters;
         /** Guarded by the service's lock. */
         private int calls;
@@ -297,12 +224,12 @@ public final class LockService {
 
         @Override
         public boolean hasLeaseRecords() {
-            return LockService.this.hasLeaseRecords();
+            return service.hasRecords();
         }
 
         @Override
         public int recoveries() {
-            return LockService.this.recoveries();
+            return service.recoveries();
         }
 
         @Override

@@ -107,13 +107,17 @@ public record RowEvents(ByteString encoded, int count) {
         long expiry = value.expiresAtMillis();
         int rest = computeByteArraySize(Event.VALUE_FIELD_NUMBER, value.bytes())
                 + computeUInt64Size(Event.VERSION_FIELD_NUMBER, value.version())
-                + (expiry == 0 ? 0 : computeInt64Size(Event.EXPIRES_AT_MILLIS_FIELD_NUMBER, expiry));
+                + (expiry == 0 ? 0 : computeInt64Size(Event.EXPIRES_AT_MILLIS_FIELD_NUMBER, expiry))
+                + (value.lease() == 0 ? 0 : computeUInt64Size(Event.LEASE_FIELD_NUMBER, value.lease()));
         beginEvent(
                 isHeader ? Event.Kind.KIND_EXPIRY_CHANGED_VALUE : Event.Kind.KIND_SET_VALUE, row, isHeader, rest, out);
         out.writeByteArray(Event.VALUE_FIELD_NUMBER, value.bytes());
         out.writeUInt64(Event.VERSION_FIELD_NUMBER, value.version());
         if (expiry != 0) {
             out.writeInt64(Event.EXPIRES_AT_MILLIS_FIELD_NUMBER, expiry);
+        }
+        if (value.lease() != 0) {
+            out.writeUInt64(Event.LEASE_FIELD_NUMBER, value.lease());
         }
     }
 

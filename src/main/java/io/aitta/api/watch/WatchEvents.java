@@ -3,6 +3,7 @@ package io.aitta.api.watch;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
@@ -53,7 +54,7 @@ final class WatchEvents {
             int position = 0;
             for (var change : entry.changes().getChangesList()) {
                 int inTurn = position++ - writes.getFirstChange();
-                if (change.getIsSuperseded()) {
+                if (change.getIsSuperseded() || form.isForWatch() && isOfLease(change)) {
                     continue;
                 }
                 var event = event(partition, entry.index(), entry.changes(), change, form, collections);
@@ -74,6 +75,10 @@ final class WatchEvents {
         }
         responses.add(response.build());
         return responses;
+    }
+
+    private static boolean isOfLease(Change change) {
+        return change.getKind() != Change.Kind.RANGE_DELETED && LeaseKeys.contains(change.getKey());
     }
 
     /** Spreads the fields of a large event over events that each fill a response. */
@@ -114,6 +119,7 @@ final class WatchEvents {
                 .setKey(change.getKey())
                 .setValue(change.getValue())
                 .setVersion(change.getVersion())
+                .setLease(form == Form.STORED_ROWS ? change.getLease() : 0)
                 .setTo(change.getTo())
                 .setFirstSlot(change.getSlots().getFirst())
                 .setLastSlot(change.getSlots().getLast())

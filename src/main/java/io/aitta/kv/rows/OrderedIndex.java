@@ -53,7 +53,7 @@ public final class OrderedIndex {
             // Only ranges that are dropped from buckets need a range tombstone here. Other deletions have a tombstone
             // for each key, which is copied below, or one range tombstone for the whole partition.
             if (change.getDroppedBucketsCount() > 0) {
-                delete(new KeySpan(change.getKey(), change.getTo()), rows);
+                delete(new KeySpan(change.getKey(), change.getTo()), LeaseKeys.sparedBy(rows));
             }
         }
         for (byte[] key : List.copyOf(rows.rows().keySet())) {
@@ -64,7 +64,7 @@ public final class OrderedIndex {
         }
     }
 
-    private static void delete(KeySpan span, RowBatch rows) {
+    private static void delete(KeySpan span, RowLayout.Writer rows) {
         rows.deleteRange(
                 row(span.from()), span.to().isEmpty() ? RowLayout.end(BUCKET, RowLayout.ORDERED) : row(span.to()));
     }

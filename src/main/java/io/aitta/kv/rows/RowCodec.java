@@ -31,13 +31,15 @@ public final class RowCodec {
                         + sizeOf(change.getExpiresAtMillis())
                         + sizeOf(change.getFieldCount())
                         + sizeOf(type)
-                        + sizeOf(change.getPackedRows())];
+                        + sizeOf(change.getPackedRows())
+                        + sizeOf(change.getLease())];
         int at = write(row, 0, StoredValue.VALUE_FIELD_NUMBER, value);
         at = write(row, at, StoredValue.VERSION_FIELD_NUMBER, change.getVersion());
         at = write(row, at, StoredValue.EXPIRES_AT_MILLIS_FIELD_NUMBER, change.getExpiresAtMillis());
         at = write(row, at, StoredValue.FIELDS_FIELD_NUMBER, change.getFieldCount());
         at = write(row, at, StoredValue.TYPE_FIELD_NUMBER, type);
-        write(row, at, StoredValue.PACKED_ROWS_FIELD_NUMBER, change.getPackedRows());
+        at = write(row, at, StoredValue.PACKED_ROWS_FIELD_NUMBER, change.getPackedRows());
+        write(row, at, StoredValue.LEASE_FIELD_NUMBER, change.getLease());
         return row;
     }
 

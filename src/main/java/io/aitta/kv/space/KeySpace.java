@@ -8,6 +8,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
@@ -145,7 +146,8 @@ public abstract class KeySpace {
                         reverse,
                         (rowKey, row) -> {
                             var value = parseValue(row);
-                            return isExpired(value) || visitor.test(RowLayout.keyIn(rowKey), value);
+                            var key = RowLayout.keyIn(rowKey);
+                            return isExpired(value) || LeaseKeys.isHidden(key, span) || visitor.test(key, value);
                         });
     }
 
@@ -302,6 +304,15 @@ public abstract class KeySpace {
 
     /** @param event the keyspace event, if it is not {@code set} */
     public abstract void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event);
+
+    /**
+     * Like {@link #put}, for a key that belongs to a lease. Only on the primary.
+     *
+     * @param lease see {@link LeaseKeys#tagOf}
+     */
+    public void putLeased(ByteString key, ByteString value, long expiresAtMillis, long lease) {
+        throw new IllegalStateException("a read has tried to attach a key to a lease");
+    }
 
     /** Completes and logs a change of {@code Elements}. */
     public abstract void putCollection(Change.Builder change);

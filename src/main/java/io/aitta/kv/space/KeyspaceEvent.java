@@ -139,6 +139,16 @@ public enum KeyspaceEvent {
         return of(change.getEvent());
     }
 
+    /** Whether the event changes a string in place, so that the key keeps its lease. */
+    public boolean isInPlace() {
+        return this == APPEND
+                || this == SETRANGE
+                || this == SETBIT
+                || this == INCRBY
+                || this == INCRBYFLOAT
+                || this == PFADD;
+    }
+
     /** The event in the binlog, in the gRPC API and in notifications. */
     public String text() {
         return text;

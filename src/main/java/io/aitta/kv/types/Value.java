@@ -17,8 +17,13 @@ import java.util.OptionalLong;
  * @param expiresAtMillis wall-clock time from which the key counts as missing; 0 means never
  * @param fields number of rows of the collection; 0 for a string. {@code ReplicaStore.View.everything} returns
  *     the header of a chunked string instead of its bytes. Other reads do so only for a large bitmap
+ * @param lease the tag of the key's lease, which only backups need; 0 if it has none
  */
-public record Value(byte[] bytes, long version, long expiresAtMillis, long fields, ValueType type) {
+public record Value(byte[] bytes, long version, long expiresAtMillis, long fields, ValueType type, long lease) {
+    public Value(byte[] bytes, long version, long expiresAtMillis, long fields, ValueType type) {
+        this(bytes, version, expiresAtMillis, fields, type, 0);
+    }
+
     public Value(byte[] bytes, long version, long expiresAtMillis) {
         this(bytes, version, expiresAtMillis, 0, ValueType.VALUE_TYPE_STRING);
     }
@@ -29,7 +34,8 @@ public record Value(byte[] bytes, long version, long expiresAtMillis, long field
                 stored.getVersion(),
                 stored.getExpiresAtMillis(),
                 stored.getFields(),
-                ValueTypes.of(stored));
+                ValueTypes.of(stored),
+                stored.getLease());
     }
 
     /**

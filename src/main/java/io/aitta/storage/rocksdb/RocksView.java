@@ -8,6 +8,7 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.OrderedIndex;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowSink;
@@ -94,7 +95,7 @@ final class RocksView implements ReplicaStore.View {
                     return new ReplicaStore.Page(rows, last, countedKeys, countedBytes);
                 }
                 // The value of a filtered-out key still counts as read, but need not be copied.
-                var row = wanted.test(key) ? snapshot.value() : null;
+                var row = wanted.test(key) && !LeaseKeys.isHidden(key, selection.span()) ? snapshot.value() : null;
                 readBytes += row == null ? snapshot.valueLength() : row.length;
                 var stored = row == null ? null : Rows.parse(StoredValue.parser(), row);
                 if (stored == null || Expiry.isExpired(stored, nowMillis)) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.FieldKey;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
@@ -75,7 +76,7 @@ final class SpanEstimate {
             var value = snapshot.value();
             rowBytes += RowKeys.DATA_ID_BYTES + key.length + ROW_OVERHEAD + value.length;
             var stored = Rows.parse(StoredValue.parser(), value);
-            if (!Expiry.isExpired(stored, nowMillis)) {
+            if (!Expiry.isExpired(stored, nowMillis) && !LeaseKeys.isHidden(RowLayout.keyIn(key), selection.span())) {
                 keys++;
                 bytes += key.length - RowLayout.PREFIX_BYTES + inlineBytes(stored);
                 chunkedBytes += chunkedBytes(stored);

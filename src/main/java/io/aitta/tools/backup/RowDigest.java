@@ -9,7 +9,7 @@ import io.aitta.tools.transfer.ItemHash;
 import java.util.List;
 
 /**
- * The digest of a partition's stored rows: keys, types, values, expiry times, and all rows of collections, including
+ * The digest of a partition's stored rows: keys, types, values, expiry times, leases, and all rows of collections, including
  * their indexes. It is the sum of a 64-bit hash of each row. So it does not depend on the order of the rows, and the
  * digest of a partition is the sum of those of its segments. Manifests store it, so it must never change.
  *
@@ -41,10 +41,10 @@ public final class RowDigest {
     }
 
     private static long ofKey(Event event, ValueType type, ByteString metadata) {
-        return ItemHash.start(List.of(event.getKey(), metadata))
+        var hash = ItemHash.start(List.of(event.getKey(), metadata))
                 .putInt(type.getNumber())
-                .putLong(event.getExpiresAtMillis())
-                .getAsLong();
+                .putLong(event.getExpiresAtMillis());
+        return (event.getLease() == 0 ? hash : hash.putLong(event.getLease())).getAsLong();
     }
 
     /** The zero bytes at the end of a chunk do not count, because the store may leave them out. */

@@ -74,7 +74,8 @@ class LeaseReaperTest {
     }
 
     private void pass(int second, int recoveries, Row... rows) {
-        reaper.reap(List.of(rows), SECONDS.toNanos(second), recoveries, leases).join();
+        reaper.reap(List.of(rows), SECONDS.toNanos(second), recoveries, leases, null)
+                .join();
     }
 
     private static Row record(long version) {

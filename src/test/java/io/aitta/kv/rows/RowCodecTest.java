@@ -43,12 +43,14 @@ class RowCodecTest {
                     .setFields(anyNumber())
                     .setTypeValue((int) anyNumber())
                     .setPackedRows(anyBytes())
+                    .setLease(anyNumber())
                     .build();
             var change = Change.newBuilder()
                     .setVersion(row.getVersion())
                     .setExpiresAtMillis(row.getExpiresAtMillis())
                     .setFieldCount(row.getFields())
                     .setPackedRows(row.getPackedRows())
+                    .setLease(row.getLease())
                     .build();
             assertThat(RowCodec.encodeValue(change, row.getValue(), row.getTypeValue()))
                     .isEqualTo(row.toByteArray());
@@ -72,7 +74,7 @@ class RowCodecTest {
 
     @Test
     void aNewFieldOfARowMustBeAddedToTheCodec() {
-        assertThat(StoredValue.getDescriptor().getFields()).hasSize(6);
+        assertThat(StoredValue.getDescriptor().getFields()).hasSize(7);
         assertThat(StoredField.getDescriptor().getFields()).hasSize(1);
     }
 

@@ -161,7 +161,7 @@ final class ShellLocks {
                             new Row(lease.key(), new Value(found.getValue().toByteArray(), found.getVersion(), 0)))
                     .toList();
             reapers.computeIfAbsent(process, first -> new LeaseReaper())
-                    .reap(rows, new Node(process).nanos(), 0, leasesAt(process));
+                    .reap(rows, new Node(process).nanos(), 0, leasesAt(process), null);
         });
     }
 

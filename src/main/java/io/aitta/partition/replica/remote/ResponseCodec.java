@@ -224,7 +224,8 @@ final class ResponseCodec {
                     .setVersion(row.value().version())
                     .setExpiresAtMillis(row.value().expiresAtMillis())
                     .setFields(row.value().fields())
-                    .setType(row.value().type());
+                    .setType(row.value().type())
+                    .setLease(row.value().lease());
             if (row.field() != null) {
                 encoded.setField(row.field());
             }
@@ -243,7 +244,8 @@ final class ResponseCodec {
                                 row.getVersion(),
                                 row.getExpiresAtMillis(),
                                 row.getFields(),
-                                row.getType())))
+                                row.getType(),
+                                row.getLease())))
                 .toList();
         return new ReplicaStore.Page(
                 rows, page.hasNext() ? page.getNext() : null, page.getCountedKeys(), page.getCountedBytes());

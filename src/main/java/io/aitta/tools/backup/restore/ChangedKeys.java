@@ -7,6 +7,7 @@ import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
 import com.google.common.hash.BloomFilter;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.Event;
 import java.nio.charset.StandardCharsets;
 
@@ -66,7 +67,7 @@ final class ChangedKeys {
 
     /** Whether a range deletion covers the key. The result is exact if {@link #mayContain} is false for the key. */
     boolean isInDeletedRange(ByteString key) {
-        return !deleted.isEmpty() && deleted.contains(comparable(key));
+        return !deleted.isEmpty() && !LeaseKeys.contains(key) && deleted.contains(comparable(key));
     }
 
     /**

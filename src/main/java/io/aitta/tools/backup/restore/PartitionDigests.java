@@ -131,6 +131,7 @@ record PartitionDigests(BackupStorage storage, Path temporary, LongConsumer prog
                         .setKey(key)
                         .setType(stored.getType())
                         .setValue(stored.getValue())
+                        .setLease(stored.getLease())
                         .setExpiresAtMillis(stored.getExpiresAtMillis())
                         .build());
             }

@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.Event;
@@ -59,6 +60,7 @@ final class ReplayedRows implements AutoCloseable {
         if (before != null) {
             set(before.toBuilder()
                     .clearExpiresAtMillis()
+                    .clearLease()
                     .mergeFrom(event)
                     .setKind(before.getKind())
                     .setIndex(before.getIndex())
@@ -99,7 +101,10 @@ final class ReplayedRows implements AutoCloseable {
     }
 
     void removeRange(KeySpan span) throws RocksDBException {
-        database.deleteRange(unlogged, row(KEYS, span.from()), row(span.to().isEmpty() ? KEYS + 1 : KEYS, span.to()));
+        for (KeySpan part : LeaseKeys.around(span)) {
+            database.deleteRange(
+                    unlogged, row(KEYS, part.from()), row(part.to().isEmpty() ? KEYS + 1 : KEYS, part.to()));
+        }
     }
 
     /** Writes the stored rows of all keys, in any order. */

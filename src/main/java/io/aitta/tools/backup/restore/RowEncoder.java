@@ -42,6 +42,7 @@ final class RowEncoder {
         var builder = StoredValue.newBuilder()
                 .setValue(key.getValue())
                 .setVersion(version)
+                .setLease(key.getLease())
                 .setExpiresAtMillis(key.getExpiresAtMillis());
         if (fields > 0) {
             builder.setFields(fields).setTypeValue(key.getTypeValue()).setPackedRows(PackedRows.pack(packed));

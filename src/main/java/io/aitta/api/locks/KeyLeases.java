@@ -1,0 +1,217 @@
+package io.aitta.api.locks;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.ApiException;
+import io.aitta.api.keys.LeaseId;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.LeaseMembers;
+import io.aitta.kv.rows.LeaseKeys;
+import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.v1.Claim;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
+import io.aitta.proto.v1.TransactionResult;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Grants, renews and ends the leases of keys. Like a lock, such a lease has a key in its table, and a {@link LeaseRecord} in
+ * {@code _meta} that measures its time. No transaction can change both, so a lease ends in three steps, which any node can continue:
+ *
+ * <ol>
+ *   <li>The record is marked as ended. From then on, every keep-alive fails.
+ *   <li>One operation deletes the attached keys and the lease's own key ({@link LeaseMembers}). From then on, no key can be attached.
+ *   <li>The record is removed, unless it has changed since the first step: see {@link #adopt}.
+ * </ol>
+ *
+ * <p>Deterministic, and as thread-safe as its environment. Stages fail with {@link ApiException}.
+ */
+public record KeyLeases(Environment environment) {
+    /** The holder in the record of a lease that has ended. The record of a live one has none. */
+    private static final String ENDED = "ended";
+
+    /** If the keys of a lease are too large for one operation, the next one deletes this many times fewer. */
+    private static final int SHRINK_FACTOR = 16;
+
+    /** The tables of the cluster. */
+    public interface Environment {
+        /** Runs a transaction in its table, which may be {@code _meta}. */
+        CompletionStage<TransactionResponse> run(TransactionRequest request);
+
+        /** Returns whether the operation is complete. */
+        CompletionStage<Boolean> run(String table, LeaseOperation operation);
+
+        /** How often {@code _meta} has been recovered by force. */
+        int recoveries();
+    }
+
+    public static LockKeys keysOf(String table, LeaseId id) {
+        return new LockKeys(table, LeaseKeys.of(id.text()));
+    }
+
+    private static Claim alive(LockKeys keys) {
+        var id = new LeaseId(LeaseKeys.idIn(keys.key()));
+        return Claim.newBuilder().setId(id.text()).setLeaseMillis(id.millis()).build();
+    }
+
+    private static Claim ended(LockKeys keys) {
+        return alive(keys).toBuilder().setHolder(ENDED).build();
+    }
+
+    static boolean hasEnded(Claim claim) {
+        return claim.getHolder().equals(ENDED);
+    }
+
+    /** Creates a lease with a new id. The record comes first, so that a grant which fails halfway is cleaned up. */
+    public CompletionStage<?> grant(LockKeys keys) {
+        var record = new LeaseRecord(keys);
+        Claim claim = alive(keys);
+        return run(record.read(0))
+                .thenCompose(read -> {
+                    if (LeaseRecord.numberIn(read.getResults(1).getValue()) >= LeaseRecord.MAX_TABLE_BYTES) {
+                        throw ApiException.of(
+                                ErrorReason.LEASE_LIMIT,
+                                "table '" + keys.table()
+                                        + "' has too many leases and locks; revoke some, attach more keys"
+                                        + " to each lease, or use another table");
+                    }
+                    return run(record.replace(0, Optional.empty(), Optional.of(claim)));
+                })
+                .thenCompose(written ->
+                        environment.run(keys.table(), operationOn(keys).build()))
+                // If that write was slow, the lease may have ended before it. Nothing would delete its keys then.
+                .thenCompose(created -> renewRecord(keys))
+                .thenCompose(isAlive -> isAlive
+                        ? completedFuture(null)
+                        : deleteKeys(keys).thenAccept(deleted -> {
+                            throw ApiException.of(
+                                    ErrorReason.OVERLOADED, "the lease ended while it was being granted; try again");
+                        }));
+    }
+
+    /** Returns whether the lease is alive. It also needs its key, which a drop or a restore may have taken away. */
+    public CompletionStage<Boolean> keepAlive(LockKeys keys) {
+        var exists = Compare.newBuilder()
+                .setKey(keys.key())
+                .setCondition(Condition.newBuilder().setExists(true));
+        return run(keys.transaction().addCompares(exists))
+                .thenCompose(read -> read.getSucceeded() ? renewRecord(keys) : completedFuture(false));
+    }
+
+    private CompletionStage<Boolean> renewRecord(LockKeys keys) {
+        return environment.run(keys.lease().renewal(alive(keys), true)).thenApply(TransactionResponse::getSucceeded);
+    }
+
+    /** Completes when the lease's keys are gone. */
+    public CompletionStage<?> revoke(LockKeys keys) {
+        var read = LockKeys.get(keys.lease().key());
+        var mark = new LeaseRecord(keys)
+                .change(Optional.of(alive(keys)), Optional.of(ended(keys)))
+                .addThenOperations(read)
+                .addElseOperations(read);
+        return run(mark)
+                .thenCompose(marked -> finish(
+                        keys, marked.getResults(marked.getResultsCount() - 1).getVersion()));
+    }
+
+    /**
+     * Ends a lease whose record has had this version for long enough.
+     *
+     * @param recoveries those of {@code _meta} when that was decided. A later one may have lost a keep-alive, so the keys then stay
+     *     until the holder has had the time to notice
+     * @param knowsTable whether the table has been dropped if this node does not have it
+     */
+    CompletionStage<?> expire(LockKeys keys, Claim claim, long version, int recoveries, boolean knowsTable) {
+        if (hasEnded(claim)) {
+            return finish(keys, version)
+                    .exceptionallyCompose(
+                            failure -> knowsTable && ApiException.of(failure).reason() == ErrorReason.TABLE_NOT_FOUND
+                                    ? removeRecord(keys, version)
+                                    : CompletableFuture.failedFuture(failure));
+        }
+        return run(new LeaseRecord(keys).replace(version, Optional.of(claim), Optional.of(ended(keys))))
+                .thenCompose(marked -> marked.getSucceeded() && environment.recoveries() == recoveries
+                        ? finish(keys, marked.getVersion())
+                        : completedFuture(null));
+    }
+
+    /** @param version that of the marked record; 0 if there is no record */
+    private CompletionStage<TransactionResponse> finish(LockKeys keys, long version) {
+        return deleteKeys(keys).thenCompose(deleted -> removeRecord(keys, version));
+    }
+
+    private CompletionStage<TransactionResponse> removeRecord(LockKeys keys, long version) {
+        return run(new LeaseRecord(keys).remove(version, ended(keys)));
+    }
+
+    private CompletionStage<Void> deleteKeys(LockKeys keys) {
+        return deleteKeys(keys, LeaseMembers.MAX_KEYS);
+    }
+
+    /**
+     * Deletes all keys at once if that is possible. It may not be, as when their values have grown since they were attached. They are
+     * then deleted in parts, rather than never. This ends, because the first part closes the lease to further keys.
+     */
+    private CompletionStage<Void> deleteKeys(LockKeys keys, int limit) {
+        return environment
+                .run(keys.table(), operationOn(keys).setDeleteAtMost(limit).build())
+                .handle((isComplete, failure) -> {
+                    if (failure == null) {
+                        return isComplete ? 0 : limit;
+                    }
+                    ApiException error = ApiException.of(failure);
+                    boolean isTooMuch = error.reason() == ErrorReason.REQUEST_TOO_LARGE
+                            || error.reason() == ErrorReason.REQUEST_TOO_SLOW;
+                    if (!isTooMuch || limit == 1) {
+                        throw error;
+                    }
+                    return Math.max(1, limit / SHRINK_FACTOR);
+                })
+                .thenCompose(next -> next == 0 ? completedFuture(null) : deleteKeys(keys, next));
+    }
+
+    /**
+     * Gives each lease that is not alive a newly marked record, so that a {@link LeaseReaper} deletes its keys. A restore or a forced
+     * recovery can bring back a lease that has ended, or lose its record. A record that is marked already gets a new version, because
+     * whoever is about to remove it may have deleted the keys before the restore.
+     *
+     * @param found keys of leases in the table; at least one
+     * @return whether that has succeeded for all of them
+     */
+    public CompletionStage<Boolean> adopt(String table, List<ByteString> found) {
+        var leases = found.stream().map(key -> new LockKeys(table, key)).toList();
+        var reads = TransactionRequest.newBuilder().setTable(PartitionId.META.table());
+        leases.forEach(keys -> reads.addThenOperations(LockKeys.get(keys.lease().key())));
+        return run(reads).thenCompose(read -> {
+            var marks = new ArrayList<CompletableFuture<TransactionResponse>>();
+            for (int i = 0; i < leases.size(); i++) {
+                LockKeys keys = leases.get(i);
+                TransactionResult record = read.getResults(i);
+                Optional<Claim> claim = LockKeys.claimIn(record);
+                if (claim.map(KeyLeases::hasEnded).orElse(true)) {
+                    marks.add(run(new LeaseRecord(keys).replace(record.getVersion(), claim, Optional.of(ended(keys))))
+                            .toCompletableFuture());
+                }
+            }
+            return CompletableFuture.allOf(marks.toArray(CompletableFuture<?>[]::new))
+                    .thenApply(
+                            done -> marks.stream().allMatch(mark -> mark.join().getSucceeded()));
+        });
+    }
+
+    private static LeaseOperation.Builder operationOn(LockKeys keys) {
+        return LeaseOperation.newBuilder().setId(LeaseKeys.idIn(keys.key()));
+    }
+
+    private CompletionStage<TransactionResponse> run(TransactionRequest.Builder request) {
+        return environment.run(request.build());
+    }
+}

@@ -1,0 +1,161 @@
+package io.aitta.api.locks;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.api.Routing;
+import io.aitta.api.TableRoutes;
+import io.aitta.api.keys.LeaseId;
+import io.aitta.api.keys.PartitionRequest;
+import io.aitta.api.keys.RequestValidator;
+import io.aitta.common.Feature;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Operations;
+import io.aitta.kv.rows.LeaseKeys;
+import io.aitta.partition.replica.requests.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.Write;
+import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.GrantLeaseResponse;
+import io.aitta.proto.v1.KeepAliveRequest;
+import io.aitta.proto.v1.KeepAliveResponse;
+import io.aitta.proto.v1.Kv;
+import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.proto.v1.RevokeLeaseResponse;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Serves the lease methods of {@code Kv}, and runs the steps of all leases and locks in their tables. Its methods throw
+ * {@link ApiException}, or fail their results with one. Thread-safe.
+ *
+ * @param threads may wait for a read of the store
+ */
+public record LeaseService(
+        Function<Call, ? extends Kv> kv,
+        PartitionAccess partitions,
+        Routing routing,
+        RequestValidator validator,
+        Executor threads) {
+    static final long MIN_LEASE_MILLIS = 1_000;
+    static final long MAX_LEASE_MILLIS = 86_400_000;
+
+    private static final SecureRandom RANDOM = new SecureRandom();
+
+    public CompletionStage<GrantLeaseResponse> grant(GrantLeaseRequest request, Call call) {
+        checkTable(request.getTable(), "GrantLease");
+        long millis = request.getLeaseMillis();
+        if (millis < MIN_LEASE_MILLIS || millis > MAX_LEASE_MILLIS) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_LEASE, "lease_millis", "a lease must last between one second and one day");
+        }
+        var id = LeaseId.of(RANDOM.nextLong(), (int) millis, call.context().user());
+        return keyLeases(() -> call)
+                .grant(KeyLeases.keysOf(request.getTable(), id))
+                .thenApply(granted ->
+                        GrantLeaseResponse.newBuilder().setLease(id.text()).build());
+    }
+
+    public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request, Call call) {
+        checkTable(request.getTable(), "KeepAlive");
+        return own(request.getTable(), request.getLease(), call)
+                .map(keyLeases(() -> call)::keepAlive)
+                .orElseGet(() -> completedFuture(false))
+                .thenApply(isAlive ->
+                        KeepAliveResponse.newBuilder().setAlive(isAlive).build());
+    }
+
+    public CompletionStage<RevokeLeaseResponse> revoke(RevokeLeaseRequest request, Call call) {
+        checkTable(request.getTable(), "RevokeLease");
+        var response = RevokeLeaseResponse.getDefaultInstance();
+        return own(request.getTable(), request.getLease(), call)
+                .map(keys -> keyLeases(() -> call).revoke(keys).thenApply(revoked -> response))
+                .orElseGet(() -> completedFuture(response));
+    }
+
+    private void checkTable(String name, String method) {
+        TableRoutes table = validator.writable(name, RequestHeader.getDefaultInstance(), routing.now());
+        validator.feature(Feature.KEY_LEASES, method, table);
+    }
+
+    /** Empty for the lease of another user, which the caller cannot tell from one that has ended. */
+    private static Optional<LockKeys> own(String table, String lease, Call call) {
+        return Optional.of(LeaseId.parse(lease, "lease"))
+                .filter(id -> id.isOf(call.context().user()))
+                .map(id -> KeyLeases.keysOf(table, id));
+    }
+
+    /** @param calls supplies the call of each step */
+    KeyLeases keyLeases(Supplier<Call> calls) {
+        return new KeyLeases(new KeyLeases.Environment() {
+            @Override
+            public CompletionStage<TransactionResponse> run(TransactionRequest request) {
+                return LeaseService.this.run(request, calls.get());
+            }
+
+            @Override
+            public CompletionStage<Boolean> run(String table, LeaseOperation operation) {
+                Call call = calls.get();
+                return step(() -> routing.acrossSwitch(
+                        routing.now().table(table), call.deadlineNanos(), routes -> write(routes, operation, call)));
+            }
+
+            @Override
+            public int recoveries() {
+                return LeaseService.this.recoveries();
+            }
+        });
+    }
+
+    private CompletionStage<Boolean> write(TableRoutes table, LeaseOperation lease, Call call) {
+        // The end of a lease finds its keys only when it runs, so it goes to the coordinator if the table has one.
+        SlotRange slots = lease.hasDeleteAtMost() ? SlotRange.ALL : LeaseKeys.SPAN.slots();
+        byte[] operation =
+                Operations.encode(Operation.newBuilder().setLease(lease).setTable(validator.settings(table)), null);
+        var writes = call.inOrder(List.of(Write.toKeys(table.idOf(slots), slots, operation)));
+        return partitions
+                .writeAll(writes, Acknowledgement.QUORUM, call.deadlineNanos())
+                .thenApply(done -> PartitionRequest.outcome(done.getFirst().reply(), Outcome.getDefaultInstance(), call)
+                        .getLease());
+    }
+
+    /** Runs a transaction in its table, which may be {@code _meta}. */
+    CompletionStage<TransactionResponse> run(TransactionRequest request, Call call) {
+        return step(() -> request.getTable().equals(PartitionId.META.table())
+                ? new MetaTable(partitions).run(request, call)
+                : kv.apply(call).transaction(request));
+    }
+
+    /** Every call for a lease or a lock may be repeated, so the errors of its steps say so. */
+    private <R> CompletionStage<R> step(Supplier<CompletionStage<R>> step) {
+        // A read may wait for the store, which the thread that has completed the previous step must not.
+        return completedFuture(step).thenComposeAsync(Supplier::get, threads).exceptionally(failure -> {
+            throw ApiException.of(failure).ofRepeatableRequest();
+        });
+    }
+
+    /** Whether the cluster version enables lease records. */
+    boolean hasRecords() {
+        return Feature.LEASE_RECORDS.isEnabledAt(routing.now().topology().getClusterVersion());
+    }
+
+    /** How often {@code _meta} has been recovered by force. */
+    int recoveries() {
+        var table = routing.now().find(PartitionId.META.table());
+        return table == null ? 0 : table.recoveries();
+    }
+}

@@ -1,0 +1,272 @@
+package io.aitta.api.locks;
+
+import static com.google.protobuf.ByteString.copyFromUtf8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import io.aitta.Await;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
+import io.aitta.kv.rows.LeaseKeys;
+import io.aitta.proto.v1.AppendRequest;
+import io.aitta.proto.v1.DeleteRangeRequest;
+import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.ExpireRequest;
+import io.aitta.proto.v1.GetRequest;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.IncrementRequest;
+import io.aitta.proto.v1.KeepAliveRequest;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.MultiSetRequest;
+import io.aitta.proto.v1.MultiSetResponse;
+import io.aitta.proto.v1.Position;
+import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.proto.v1.ScanEntry;
+import io.aitta.proto.v1.ScanRequest;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.WatchRequest;
+import io.aitta.testkit.AittaExtension;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Plain stubs use the leases of a real node. */
+class KeyLeasesTest {
+    private static final long HOUR = 3_600_000;
+
+    @RegisterExtension
+    static final AittaExtension aitta = AittaExtension.inProcess().shared();
+
+    private ManagedChannel channel;
+    private AittaTable table;
+
+    @BeforeEach
+    void connect() {
+        channel = Grpc.newChannelBuilderForAddress(
+                        aitta.endpoint().host(), aitta.endpoint().port(), InsecureChannelCredentials.create())
+                .build();
+        table = aitta.createTable(2);
+    }
+
+    @AfterEach
+    void close() throws InterruptedException {
+        channel.shutdownNow().awaitTermination(20, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void theKeysOfALeaseVanishTogetherAndCauseTheOnlyEvents() {
+        var watch = kv().watch(WatchRequest.newBuilder().setTable(table.name()).build());
+        watch.next();
+        String lease = grant(HOUR);
+        set("c", lease);
+        var written = multiSet(lease, List.of("a", "b"));
+        var transaction = TransactionRequest.newBuilder().setTable(table.name());
+        transaction
+                .addThenOperationsBuilder()
+                .getSetBuilder()
+                .setKey(copyFromUtf8("d"))
+                .setLease(lease);
+        kv().transaction(transaction.build());
+
+        assertThat(written.getHeader().getPositionsList())
+                .extracting(Position::getPartition)
+                .containsExactly(0, 1);
+        assertThat(isAlive(lease)).isTrue();
+        assertThat(keys()).containsExactly("a", "b", "c", "d");
+        assertThat(table.count(KeyRange.all()).await().keys()).isEqualTo(4);
+
+        revoke(lease);
+        assertThat(keys()).isEmpty();
+        assertThat(isAlive(lease)).isFalse();
+        var events = new ArrayList<Event>();
+        while (events.size() < 8) {
+            events.addAll(watch.next().getEventsList());
+        }
+        assertThat(events).extracting(event -> event.getKey().toStringUtf8()).containsOnly("a", "b", "c", "d");
+        assertThat(events.stream()
+                        .filter(event -> event.getKind() == Event.Kind.KIND_DELETE)
+                        .map(Event::getVersion))
+                .hasSize(4)
+                .containsOnly(events.getLast().getVersion());
+    }
+
+    @Test
+    void aLeaseWithoutKeepAlivesEndsAndLeavesNothingBehind() {
+        String lease = grant(HOUR);
+        set("stays", lease);
+        // On a slow machine, a lease can end before its key is attached.
+        String[] brief = new String[1];
+        Await.until("a key is attached", () -> {
+            brief[0] = grant(1_000);
+            return !multiSet(brief[0], List.of("goes")).getWrites(0).hasError();
+        });
+
+        var record = new LockKeys(table.name(), LeaseKeys.of(brief[0])).lease();
+        var get = GetRequest.newBuilder().setTable(record.table()).setKey(record.key());
+        Await.until("the record is gone", () -> !kv().get(get.build()).getFound());
+        assertThat(keys()).containsExactly("stays");
+        assertThat(leases()).containsExactly(lease);
+        assertThatThrownBy(() -> set("late", brief[0])).hasMessageContaining("NOT_FOUND");
+        revoke(brief[0]);
+    }
+
+    @Test
+    void changesInPlaceKeepTheLeaseAndOtherWritesDetachTheKey() {
+        String lease = grant(HOUR);
+        String other = grant(HOUR);
+        multiSet(lease, List.of("appended", "chunked", "counted", "expiring", "moved", "recreated", "replaced"));
+        var append = AppendRequest.newBuilder().setTable(table.name());
+        kv().append(append.setKey(copyFromUtf8("appended"))
+                .setValue(copyFromUtf8("x"))
+                .build());
+        kv().append(append.setKey(copyFromUtf8("chunked"))
+                .setValue(ByteString.copyFrom(new byte[20_000]))
+                .build());
+        kv().increment(IncrementRequest.newBuilder()
+                .setTable(table.name())
+                .setKey(copyFromUtf8("counted"))
+                .setAmount(1)
+                .build());
+        kv().expire(ExpireRequest.newBuilder()
+                .setTable(table.name())
+                .setKey(copyFromUtf8("expiring"))
+                .setTimeToLiveMillis(HOUR)
+                .build());
+        set("moved", other);
+        table.delete("recreated").await();
+        kv().append(append.setKey(copyFromUtf8("recreated")).build());
+        set("replaced", "");
+
+        revoke(lease);
+        assertThat(keys()).containsExactly("moved", "recreated", "replaced");
+        revoke(other);
+        assertThat(keys()).containsExactly("recreated", "replaced");
+    }
+
+    @Test
+    void aFlushAndARangeDeletionRemoveKeysButNoLease() {
+        String lease = grant(HOUR);
+        multiSet(lease, IntStream.range(0, 200).mapToObj(i -> "flushed" + i).toList());
+        table.flush().await();
+        multiSet(lease, List.of("a", "z"));
+        var fromM = DeleteRangeRequest.newBuilder().setTable(table.name());
+        fromM.getRangeBuilder().setStart(copyFromUtf8("m"));
+        kv().deleteRange(fromM.build());
+
+        assertThat(keys()).containsExactly("a");
+        assertThat(isAlive(lease)).isTrue();
+        revoke(lease);
+        assertThat(keys()).isEmpty();
+        assertThat(leases()).isEmpty();
+    }
+
+    @Test
+    void aRetryWithARequestIdDoesNotAttachTheKeyAgain() {
+        String lease = grant(HOUR);
+        var set = request("k", lease)
+                .setHeader(RequestHeader.newBuilder().setRequestId(lease))
+                .build();
+        long version = kv().set(set).getVersion();
+        revoke(lease);
+
+        assertThat(kv().set(set).getVersion()).isEqualTo(version);
+        assertThat(keys()).isEmpty();
+    }
+
+    @Test
+    void invalidRequestsAreRejected() {
+        assertThatThrownBy(() -> grant(999)).hasMessageContaining("between one second and one day");
+        assertThatThrownBy(() -> grant(-1)).hasMessageContaining("between one second and one day");
+        assertThatThrownBy(() -> isAlive("")).hasMessageContaining("INVALID_ARGUMENT");
+        assertThatThrownBy(() -> set("k", "mine")).hasMessageContaining("32 hexadecimal digits");
+        assertThatThrownBy(() -> set("k", "0".repeat(32))).hasMessageContaining("NOT_FOUND");
+
+        String lease = grant(HOUR);
+        assertThatThrownBy(() ->
+                        kv().set(request("", "").setKey(LeaseKeys.of(lease)).build()))
+                .hasMessageContaining("reserved");
+        table = aitta.createTable();
+        assertThat(isAlive(lease)).isFalse();
+        assertThatThrownBy(() -> set("k", lease)).hasMessageContaining("another table");
+    }
+
+    private KvGrpc.KvBlockingStub kv() {
+        return KvGrpc.newBlockingStub(channel).withDeadlineAfter(120, TimeUnit.SECONDS);
+    }
+
+    private String grant(long millis) {
+        return kv().grantLease(GrantLeaseRequest.newBuilder()
+                        .setTable(table.name())
+                        .setLeaseMillis(millis)
+                        .build())
+                .getLease();
+    }
+
+    private boolean isAlive(String lease) {
+        return kv().keepAlive(KeepAliveRequest.newBuilder()
+                        .setTable(table.name())
+                        .setLease(lease)
+                        .build())
+                .getAlive();
+    }
+
+    private void revoke(String lease) {
+        kv().revokeLease(RevokeLeaseRequest.newBuilder()
+                .setTable(table.name())
+                .setLease(lease)
+                .build());
+    }
+
+    private SetRequest.Builder request(String key, String lease) {
+        return SetRequest.newBuilder()
+                .setTable(table.name())
+                .setKey(copyFromUtf8(key))
+                .setValue(copyFromUtf8("1"))
+                .setLease(lease);
+    }
+
+    private void set(String key, String lease) {
+        kv().set(request(key, lease).build());
+    }
+
+    private MultiSetResponse multiSet(String lease, List<String> keys) {
+        var request = MultiSetRequest.newBuilder().setTable(table.name());
+        keys.forEach(key -> request.addEntriesBuilder()
+                .setKey(copyFromUtf8(key))
+                .setValue(copyFromUtf8("1"))
+                .setLease(lease));
+        return kv().multiSet(request.build());
+    }
+
+    private List<String> keys() {
+        return scan(ByteString.EMPTY).stream()
+                .map(ByteString::toStringUtf8)
+                .sorted()
+                .toList();
+    }
+
+    private List<String> leases() {
+        return scan(LeaseKeys.SPAN.from()).stream().map(LeaseKeys::idIn).toList();
+    }
+
+    private List<ByteString> scan(ByteString prefix) {
+        var request = ScanRequest.newBuilder().setTable(table.name());
+        request.getRangeBuilder().setPrefix(prefix);
+        var keys = new ArrayList<ByteString>();
+        kv().scan(request.build())
+                .forEachRemaining(page ->
+                        page.getEntriesList().stream().map(ScanEntry::getKey).forEach(keys::add));
+        return keys;
+    }
+}

@@ -96,6 +96,10 @@ record OperationType(
                 operation -> !operation.getMarker().isEmpty(),
                 (operation, commands, keys, outcome) -> outcome.setMarker(true));
         addKeyless(
+                KindCase.PIN,
+                operation -> !operation.getPin().getPin().getName().isEmpty(),
+                (operation, commands, keys, outcome) -> Pins.run(operation.getPin(), keys, outcome));
+        addKeyless(
                 KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OF_EVALUATOR);
         addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OF_EVALUATOR);
         addKeyless(KindCase.LOCK, operation -> operation.getLock().hasTurn(), OF_EVALUATOR);

@@ -220,6 +220,7 @@ final class PartitionLocks {
             waits.forgetRecalled();
         }
         store(next, entry);
+        entry.effects().addAllPins(request.getPinsList());
         entry.keys().respect(LockedKeys.NONE);
         var granted = responder.grant(request, entry);
         entry.keys().respect(locked);

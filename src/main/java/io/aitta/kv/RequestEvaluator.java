@@ -191,15 +191,17 @@ final class RequestEvaluator {
         return execution;
     }
 
-    /** Adds a write that has run to the entry, with its marker and its session's record, if they all fit. */
+    /** Adds a write that has run to the entry, with its marker or pin and its session's record, if they all fit. */
     private Verdict keep(Operation operation, byte[] outcome, int keysChecksum) {
         int overhead = (operation.hasSession() ? retries.overheadOf(operation.getSession()) : 0)
-                + (operation.hasMarker() ? operation.getSerializedSize() : 0);
+                + (operation.hasMarker() || operation.hasPin() ? operation.getSerializedSize() : 0);
         if (!entry.keep(outcome, overhead)) {
             return Delayed.ENTRY_FULL;
         }
         if (operation.hasMarker()) {
             entry.effects().addMarkers(operation.getMarker());
+        } else if (operation.hasPin()) {
+            entry.effects().addPins(operation.getPin().getPin());
         }
         if (operation.hasSession()) {
             retries.remember(operation.getSession(), keysChecksum, outcome, entry.timestampMillis());

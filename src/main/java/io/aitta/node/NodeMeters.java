@@ -112,6 +112,11 @@ final class NodeMeters {
 
     void ofScans(BulkReads reads) {
         gauge("aitta.scans.open", "Snapshots that scans, counts and backups have open", reads, BulkReads::openScans);
+        gauge(
+                "aitta.snapshots.pinned",
+                "States that replicas keep for open snapshots of their tables",
+                reads,
+                BulkReads::pinnedStates);
     }
 
     /** {@link io.aitta.platform.security.Security#certificates} is asked on each scrape, so the metrics follow reloads. */

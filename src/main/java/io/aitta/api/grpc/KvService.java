@@ -1,5 +1,6 @@
 package io.aitta.api.grpc;
 
+import io.aitta.api.scan.SnapshotService;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -102,6 +103,7 @@ record KvService(
         CommandService commands,
         ScanService scans,
         RangeService ranges,
+        SnapshotService snapshots,
         WatchService watches,
         ExpiryClock clock,
         Executor threads,
@@ -122,9 +124,10 @@ record KvService(
         var batches = new BatchService(partitions, routing, validator, clock, commands);
         var scans = new ScanService(partitions, routing, limits, collections);
         var ranges = new RangeService(partitions, routing, validator, commands);
+        var snapshots = new SnapshotService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator, collections);
         return call -> new KvService(
-                partitions, routing, reads, writes, batches, commands, scans, ranges, watches, clock, threads, call);
+                partitions, routing, reads, writes, batches, commands, scans, ranges, snapshots, watches, clock, threads, call);
     }
 
     /** Runs a request that waits out the switch of a load. */
@@ -335,12 +338,12 @@ record KvService(
 
     @Override
     public CompletionStage<TakeSnapshotResponse> takeSnapshot(TakeSnapshotRequest request) {
-        throw new UnsupportedOperationException("TODO");
+        return read(request.getTable(), () -> snapshots.take(request, call));
     }
 
     @Override
     public CompletionStage<CloseSnapshotResponse> closeSnapshot(CloseSnapshotRequest request) {
-        throw new UnsupportedOperationException("TODO");
+        return read(request.getTable(), () -> snapshots.close(request, call));
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.aitta.api.keys;
 
+import io.aitta.api.TableSnapshot;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.TableRoutes;
@@ -32,10 +33,19 @@ public final class ReadFreshness {
     /** The highest index that the client has seen, by partition. */
     private final Map<Integer, Long> seen;
 
-    /** The routes against which {@link #seen} was checked; null unless this is a SESSION read. */
+    /** The routes against which {@link #seen} or the {@link #snapshot} was checked; null if there is neither. */
     private final @Nullable TableRoutes table;
 
+    /** If not null, it replaces the level. */
+    private final @Nullable TableSnapshot snapshot;
+
     private ReadFreshness(ReadLevel level, Map<Integer, Long> seen, @Nullable TableRoutes table) {
+        this(level, seen, table, null);
+    }
+
+    private ReadFreshness(
+            ReadLevel level, Map<Integer, Long> seen, @Nullable TableRoutes table, @Nullable TableSnapshot snapshot) {
+        this.snapshot = snapshot;
         this.table = table;
         this.level = level;
         this.seen = seen;
@@ -48,6 +58,9 @@ public final class ReadFreshness {
     public static ReadFreshness of(
             ReadConsistency consistency, long maxStalenessMillis, RequestHeader header, TableRoutes table) {
         table.requireInService();
+        if (!header.getSnapshot().isEmpty()) {
+            return new ReadFreshness(ReadLevel.STRONG, Map.of(), table, TableSnapshot.decode(header.getSnapshot(), table));
+        }
         ReadConsistency requested =
                 consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED ? table.defaultConsistency() : consistency;
         if (requested == ReadConsistency.UNRECOGNIZED) {
@@ -75,6 +88,9 @@ public final class ReadFreshness {
     }
 
     public ReadLevel of(int partition) {
+        if (snapshot != null && table != null) {
+            return snapshot.levelFor(table.slotsOf(partition));
+        }
         Long index = seen.get(partition);
         return index == null || level == ReadLevel.STRONG ? level : new ReadLevel.Session(index);
     }
@@ -87,6 +103,9 @@ public final class ReadFreshness {
 
     /** The same requirements for a read that is redirected by newer routes. */
     public ReadFreshness in(TableRoutes newer) {
+        if (snapshot != null) {
+            return new ReadFreshness(level, seen, newer, snapshot);
+        }
         return table == null ? this : session(seen, newer);
     }
 

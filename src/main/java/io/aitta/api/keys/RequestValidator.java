@@ -1,5 +1,6 @@
 package io.aitta.api.keys;
 
+import io.aitta.api.TableSnapshot;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -193,6 +194,9 @@ public record RequestValidator(LimitSettings limits) {
         TableRoutes table = routing.table(name);
         table.requireInService();
         session(header);
+        if (!header.getSnapshot().isEmpty()) {
+            throw TableSnapshot.notReadable();
+        }
         return table;
     }
 

@@ -76,7 +76,7 @@ public record Cursor(SlotRange slots, @Nullable ByteString after, int partition,
                 throw bad("it belongs to another table, or to an earlier one of this name");
             }
             if (bytes.getInt() != part.checksum()) {
-                throw bad("it belongs to a scan of another table, range or order");
+                throw bad("it belongs to a scan of another table, range, order or snapshot");
             }
             return decodePlace(bytes, part);
         } catch (BufferUnderflowException | NegativeArraySizeException tooShort) {

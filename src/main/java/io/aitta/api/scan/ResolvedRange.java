@@ -39,6 +39,13 @@ record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, in
         return new ResolvedRange(span, tag, part, checksum);
     }
 
+    /** The same range at a snapshot of the table, which may be empty. A cursor then never continues in another state. */
+    ResolvedRange at(ByteString snapshot) {
+        var crc = new CRC32C();
+        crc.update(snapshot.asReadOnlyByteBuffer());
+        return new ResolvedRange(span, tag, slots, checksum ^ (int) crc.getValue());
+    }
+
     /** Whether no field is set, so that the range is the whole table. */
     static boolean isWhole(KeyRange range) {
         return range.getPrefix().isEmpty()

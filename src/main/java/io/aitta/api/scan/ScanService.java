@@ -151,7 +151,7 @@ public record ScanService(
             this.memory = call.memory();
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
-            var range = ResolvedRange.of(request.getRange(), table, limits);
+            var range = ResolvedRange.of(request.getRange(), table, limits).at(request.getHeader().getSnapshot());
             var mode = modeOf(request, table);
             part = mode.isOrdered() ? range.inKeyOrder(request.getReverse(), request.getWithCondition()) : range;
             var freshness = ReadFreshness.of(

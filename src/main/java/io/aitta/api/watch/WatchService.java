@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import io.aitta.api.WatchPosition;
+import io.aitta.api.WatchToken;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;

@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import io.aitta.api.WatchPosition;
+import io.aitta.api.WatchToken;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Iterables;

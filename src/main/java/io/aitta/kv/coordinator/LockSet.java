@@ -1,5 +1,6 @@
 package io.aitta.kv.coordinator;
 
+import io.aitta.proto.record.v1.Pin;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -63,6 +64,7 @@ final class LockSet {
     private boolean isAllLocked;
     private final Map<WatchedKey, Boolean> changed = new HashMap<>();
     private final Map<SessionRecord, ByteString> knownOutcomes = new HashMap<>();
+    private final Set<Pin> pinned = new HashSet<>();
 
     /** The newest response that has granted locks, without its rows; null until then. */
     private @Nullable LockOutcome grant;
@@ -73,6 +75,7 @@ final class LockSet {
     private boolean wantsAll;
     private final Set<WatchedKey> wantedWatches = new LinkedHashSet<>();
     private final Set<SessionRecord> wantedSessions = new LinkedHashSet<>();
+    private final Set<Pin> wantedPins = new LinkedHashSet<>();
     final WantedRows wantedRows = new WantedRows();
 
     /** The size of the locked and the wanted keys. */
@@ -174,7 +177,7 @@ final class LockSet {
     }
 
     boolean needAll() {
-        wantsAll = !isAllLocked;
+        wantsAll |= !isAllLocked;
         return isAllLocked;
     }
 
@@ -197,6 +200,16 @@ final class LockSet {
             wantedSessions.add(session);
         }
         return isKnown;
+    }
+
+    /** Needs the locks of all keys, and a log entry that pins their state. */
+    boolean needPin(Pin pin) {
+        boolean isPinned = pinned.contains(pin);
+        if (!isPinned) {
+            wantsAll = true;
+            wantedPins.add(pin);
+        }
+        return isPinned;
     }
 
     /** Whether further operations should wait for the next turn, so that their keys do not lock the whole partition. */
@@ -278,7 +291,7 @@ final class LockSet {
     }
 
     private LockRequest wantedLocks() {
-        var request = LockRequest.newBuilder().addAllWatched(wantedWatches).addAllSessions(wantedSessions);
+        var request = LockRequest.newBuilder().addAllWatched(wantedWatches).addAllSessions(wantedSessions).addAllPins(wantedPins);
         return (wantsAll ? request.setAll(SlotRanges.encode(slots)) : request.addAllKeys(wantedKeys)).build();
     }
 
@@ -287,12 +300,14 @@ final class LockSet {
         wantsAll = false;
         wantedWatches.clear();
         wantedSessions.clear();
+        wantedPins.clear();
     }
 
     void onGranted(LockRequest request, LockOutcome outcome, long index, FetchedRows fetched) {
         Invariant.check(pending == Pending.LOCKS, "a partition grants locks that the turn does not wait for");
         locked.addAll(request.getKeysList());
         isAllLocked |= request.hasAll();
+        pinned.addAll(request.getPinsList());
         for (int i = 0; i < request.getWatchedCount(); i++) {
             changed.put(request.getWatched(i), outcome.getChanged(i));
         }

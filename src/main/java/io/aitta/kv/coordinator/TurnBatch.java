@@ -44,7 +44,7 @@ final class TurnBatch {
                 if (rows.hasManyKeys()) {
                     return;
                 }
-                var decoded = TurnOperation.decode(operations.get(position), commands);
+                var decoded = TurnOperation.decode(operations.get(position), commands, rows.turn());
                 declared.put(new Position(request, position), decoded);
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);

@@ -1,5 +1,7 @@
 package io.aitta.kv.coordinator;
 
+import io.aitta.proto.v1.TurnNumber;
+import io.aitta.kv.Pins;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
@@ -29,9 +31,10 @@ record TurnOperation(
         @Nullable SessionRecord session) {
 
     /** Empty if the bytes are not an operation that a coordinator takes. */
-    static Optional<TurnOperation> decode(byte[] encoded, CommandTable commands) {
+    static Optional<TurnOperation> decode(byte[] encoded, CommandTable commands, TurnNumber turn) {
         return Operations.decode(encoded, commands)
                 .filter(operation -> !operation.hasPoll() && !operation.hasLock())
+                .map(operation -> operation.hasPin() ? Pins.inTurn(operation, turn) : operation)
                 .map(operation -> new TurnOperation(
                         operation,
                         commands,
@@ -82,6 +85,9 @@ record TurnOperation(
         }
         for (var watched : operation.getRedis().getWatchedList()) {
             isMet &= rows.needWatch(watched);
+        }
+        if (operation.hasPin()) {
+            isMet &= rows.needPins(operation.getPin());
         }
         if (operation.hasRequestId()) {
             isMet &= rows.needKey(firstKey());

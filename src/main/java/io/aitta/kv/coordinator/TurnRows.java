@@ -1,5 +1,8 @@
 package io.aitta.kv.coordinator;
 
+import io.aitta.proto.v1.TurnNumber;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.proto.record.v1.PinOperation;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -66,6 +69,10 @@ final class TurnRows {
         slotMap = participants.slotMap();
     }
 
+    TurnNumber turn() {
+        return participants.turn();
+    }
+
     /** Starts to record which partitions an operation uses, and whether it lacks one. */
     void beginOperation() {
         used.clear();
@@ -122,6 +129,16 @@ final class TurnRows {
                     !range.needsBytes());
             prefetchedRanges += holdingOfRow(from).wantedRows.add(rows) ? 1 : 0;
         }
+    }
+
+    /** Needs the pin of every partition that owns some slots of a snapshot. */
+    boolean needPins(PinOperation snapshot) {
+        boolean isMet = true;
+        for (int partition : partitionsOf(SlotRanges.decode(snapshot.getSlots()))) {
+            var lockSet = lockSetOf(partition);
+            isMet &= note(lockSet, lockSet.needPin(snapshot.getPin()));
+        }
+        return isMet;
     }
 
     /** Needs the lock of a watched key, and its partition's comparison: see {@link #hasChanged}. */

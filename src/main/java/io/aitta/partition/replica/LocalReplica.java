@@ -130,7 +130,7 @@ public final class LocalReplica implements SnapshotSource {
         return id;
     }
 
-    CommandTable commands() {
+    public CommandTable commands() {
         return commands;
     }
 

@@ -33,6 +33,8 @@ public final class LocalReplicas {
     private final List<Consumer<PartitionId>> removedListeners = new CopyOnWriteArrayList<>();
     private final List<Runnable> slotsListeners = new CopyOnWriteArrayList<>();
 
+    private final PinnedStates pinned = new PinnedStates(PinnedStates.PER_PARTITION, PinnedStates.PER_NODE);
+
     private final AtomicBoolean hasSentSnapshot = new AtomicBoolean();
 
     /** See {@link #changes()}. */
@@ -67,6 +69,10 @@ public final class LocalReplicas {
         return unsure;
     }
 
+    public PinnedStates pinned() {
+        return pinned;
+    }
+
     void add(LocalReplica replica) {
         replicas.put(replica.id(), replica);
         changes.increment();
@@ -74,6 +80,7 @@ public final class LocalReplicas {
 
     void remove(LocalReplica replica) {
         if (replicas.remove(replica.id(), replica)) {
+            pinned.releaseAllOf(replica.id());
             removedListeners.forEach(listener -> listener.accept(replica.id()));
             replica.progress().notifyListeners();
         }

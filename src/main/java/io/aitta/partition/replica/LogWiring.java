@@ -115,6 +115,7 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
                 snapshot,
                 new CatchUpReader(log, history, resources.catchUp()),
                 publications,
+                resources.replicas().pinned(),
                 resources.counters(),
                 metrics(),
                 resources.replicas()::tellSlotsChanged,

@@ -1,5 +1,8 @@
 package io.aitta.partition.replica;
 
+import java.util.List;
+import io.aitta.proto.record.v1.Pin;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.kv.space.KeyspaceEvent;
@@ -24,8 +27,11 @@ import org.slf4j.LoggerFactory;
 final class RaftEffects {
     private static final Logger LOG = LoggerFactory.getLogger(RaftEffects.class);
 
+    private static final long MAX_CLOCK_ERROR_MILLIS = 60_000;
+
     private final PartitionId id;
     private final PublicationHandler publications;
+    private final PinnedStates pinned;
     private final ReplicaCounters counters;
     private final ReplicaMetrics metrics;
     private final Runnable onSlotsChanged;
@@ -45,12 +51,14 @@ final class RaftEffects {
             IncomingSnapshot snapshot,
             CatchUpReader logReader,
             PublicationHandler publications,
+            PinnedStates pinned,
             ReplicaCounters counters,
             ReplicaMetrics metrics,
             Runnable onSlotsChanged,
             Runnable onDiskRestored) {
         this.id = log.local().id();
         this.publications = publications;
+        this.pinned = pinned;
         this.counters = counters;
         this.metrics = metrics;
         this.onSlotsChanged = onSlotsChanged;
@@ -153,8 +161,14 @@ final class RaftEffects {
 
         if (entry.command() instanceof Command.Data data) {
             var decoded = proposer.decode(data.batch());
-            local.reads().removals.beforeApply(term, decoded.effects());
-            local.store().apply(index, term, decoded);
+            var effects = decoded.effects();
+            local.reads().removals.beforeApply(term, effects);
+            if (effects.getPinsCount() == 0) {
+                local.store().apply(index, term, decoded);
+            } else {
+                Runnable apply = () -> local.store().apply(index, term, decoded);
+                pinned.apply(id, apply, pinsToFollow(effects), local.isPrimary(), local.store()::pin, local.nowNanos());
+            }
             proposer.applied(entry.term());
             counters.bytesApplied().add(data.batch().length);
             if (!id.equals(PartitionId.META) && hasClientWrites(decoded.effects())) {
@@ -178,5 +192,13 @@ final class RaftEffects {
             }
         }
         return !effects.getRun().isEmpty();
+    }
+
+    /** A replica that replays or catches up meets the pins of snapshots whose lifetimes ended long ago. */
+    private List<Pin> pinsToFollow(Effects effects) {
+        long minAgeMillis = local.nowMillis() - effects.getTimestampMillis() - MAX_CLOCK_ERROR_MILLIS;
+        return effects.getPinsList().stream()
+                .filter(pin -> pin.getLifetimeMillis() == 0 || pin.getLifetimeMillis() > minAgeMillis)
+                .toList();
     }
 }

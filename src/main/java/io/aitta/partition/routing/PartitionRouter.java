@@ -1,5 +1,9 @@
 package io.aitta.partition.routing;
 
+import com.google.common.collect.Lists;
+import io.aitta.kv.KeySlots;
+import com.google.protobuf.ByteString;
+import io.aitta.partition.replica.requests.PinnedReply;
 import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -79,6 +83,7 @@ public final class PartitionRouter implements PartitionAccess {
     private final RequestSender sender;
     private final Lanes lanes;
     private final SpanningReads spanningReads;
+    private final SnapshotReads snapshotReads;
     private final Coalescer<PendingRequest.KeyRead> outgoingReads;
 
     /** Groups the reads of plain values that this node's replica may serve, but whose rows are not in memory. */
@@ -121,6 +126,7 @@ public final class PartitionRouter implements PartitionAccess {
                 threads::sweepSoon,
                 onLaneBug);
         spanningReads = new SpanningReads(this, readMemory);
+        snapshotReads = new SnapshotReads(chooser, this::readAt);
         outgoingReads = new Coalescer<>(clock::nanos, group -> sender.sendRead(PendingRequest.KeyRead.merge(group)));
         coldReads = new Coalescer<>(clock::nanos, group -> sendToOwnReplica(PendingRequest.KeyRead.merge(group)));
         replicas.onLost(sender::nodeLost);
@@ -217,6 +223,11 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public CompletionStage<ScanReply> scan(
             PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos) {
+        if (level instanceof ReadLevel.Pinned pinned) {
+            return snapshotReads
+                    .read(partition, query, query.selection().slots(), pinned, deadlineNanos)
+                    .thenApply(ScanReply.class::cast);
+        }
         return bulkRead(partition, query, level, deadlineNanos)
                 .thenCompose(reply -> query.relaxed()
                                 && reply instanceof Rejection rejection
@@ -244,13 +255,29 @@ public final class PartitionRouter implements PartitionAccess {
         if (node.isEmpty()) {
             return bulkRead(partition, query, ReadLevel.STRONG, deadlineNanos).thenApply(RunReply.class::cast);
         }
-        var read = new PendingRequest.BulkRead(partition, clock.nanos(), deadlineNanos, query, ReadLevel.EVENTUAL);
-        if (chooser.isWorking(node.get(), partition)) {
-            sender.sendRead(read, node);
-        } else {
-            read.fail(new Rejection(ErrorReason.NODE_NOT_UP, "node " + node.get() + " cannot be reached"));
+        if (!chooser.isWorking(node.get(), partition)) {
+            return CompletableFuture.completedFuture(
+                    new Rejection(ErrorReason.NODE_NOT_UP, "node " + node.get() + " cannot be reached"));
         }
-        return read.response.thenApply(RunReply.class::cast);
+        return readAt(partition, query, node.get(), deadlineNanos).thenApply(RunReply.class::cast);
+    }
+
+    /** Sends a query to the replica of one node, which serves it from whatever it has applied. */
+    private CompletionStage<BulkReply> readAt(PartitionId partition, Query query, NodeId node, long deadlineNanos) {
+        if (node.equals(self) && query instanceof Query.AtSnapshot) {
+            return bulkRead(partition, query, ReadLevel.EVENTUAL, deadlineNanos);
+        }
+        var read = new PendingRequest.BulkRead(partition, clock.nanos(), deadlineNanos, query, ReadLevel.EVENTUAL);
+        sender.sendRead(read, Optional.of(node));
+        return read.response;
+    }
+
+    @Override
+    public CompletionStage<PinnedReply> pinned(PartitionId partition, ByteString name, long index, long deadlineNanos) {
+        var query = new Query.AtSnapshot(name, index, 0, new Query.Keys(List.of()));
+        var read = new PendingRequest.BulkRead(partition, clock.nanos(), deadlineNanos, query, ReadLevel.STRONG);
+        sender.sendRead(read);
+        return read.response.thenApply(PinnedReply.class::cast);
     }
 
     @Override
@@ -263,7 +290,10 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public CompletionStage<CountReply> count(
             PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos) {
-        return bulkRead(partition, new Query.Count(selection), level, deadlineNanos)
+        var query = new Query.Count(selection);
+        return (level instanceof ReadLevel.Pinned pinned
+                        ? snapshotReads.read(partition, query, selection.slots(), pinned, deadlineNanos)
+                        : bulkRead(partition, query, level, deadlineNanos))
                 .thenApply(CountReply.class::cast);
     }
 
@@ -276,6 +306,14 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public CompletionStage<GetReply> getFirst(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+        if (level instanceof ReadLevel.Pinned pinned) {
+            var slots = KeySlots.of(Lists.transform(gets, GetOperation::getKey));
+            return snapshotReads
+                    .read(partition, new Query.Keys(gets), slots, pinned, deadlineNanos)
+                    .thenApply(reply -> reply instanceof PinnedReply.Values values
+                            ? new GetReply.Found(values.outcomes(), values.index())
+                            : (Rejection) reply);
+        }
         return get(partition, gets, level, deadlineNanos, true);
     }
 

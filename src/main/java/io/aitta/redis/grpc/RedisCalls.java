@@ -1,5 +1,6 @@
 package io.aitta.redis.grpc;
 
+import io.aitta.api.TableSnapshot;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Ascii;
@@ -256,6 +257,9 @@ public record RedisCalls(
             RedisCommand invocation, TableRoutes table, ExecuteRequest request, Call call) {
         var command = requireNonNull(DataCommands.find(invocation));
         var header = request.getHeader();
+        if (!header.getSnapshot().isEmpty()) {
+            throw TableSnapshot.notReadable();
+        }
         var freshness = ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), header, table);
         var redis = DataCommands.withSeed(
                         RedisRequest.newBuilder(), ThreadLocalRandom.current().nextLong())

@@ -294,7 +294,7 @@ class CachedRows {
     }
 
     /** Writes the dirty rows back, and opens a snapshot that reads only RocksDB. Called inside the guard. */
-    final ReplicaStore.Snapshot openLastingSnapshot(BooleanSupplier isIntact) throws RocksDBException {
+    final PinnedRows openLastingSnapshot(BooleanSupplier isIntact) throws RocksDBException {
         writing.lock();
         try {
             writeFrozen();

@@ -158,6 +158,8 @@ final class Engine {
      */
     final Set<RowSnapshot> renewableSnapshots = ConcurrentHashMap.newKeySet();
 
+    final PinnedRanges pinnedRanges;
+
     private Engine(
             Path directory,
             RocksDB db,
@@ -172,6 +174,7 @@ final class Engine {
         this.natives = natives;
         guard = new CloseGuard(directory, corruption);
         reclaimer = new Reclaimer(db);
+        pinnedRanges = new PinnedRanges(range -> reclaimer.reclaim(range.from(), range.to()));
     }
 
     /** @throws StoreException if the directory cannot be used, is in use, or holds a corrupt store */
@@ -441,9 +444,12 @@ final class Engine {
     /**
      * Frees the space of a key range whose rows are not needed any more. This removes files from the disk immediately.
      * Unless the removal of the range was flushed before, a crash can bring back some of its rows. RocksDB's snapshots
-     * lose these rows too, so their readers go through {@link IntactRows}.
+     * lose these rows too, so their readers go through {@link IntactRows}, unless they are {@link PinnedRanges}.
      */
     void reclaim(RowKeys.Range range) throws RocksDBException {
+        if (pinnedRanges.defers(range)) {
+            return;
+        }
         renewableSnapshots.forEach(snapshot -> snapshot.keepFilesIfIn(range));
         db.deleteFilesInRanges(db.getDefaultColumnFamily(), List.of(range.from(), range.to()), false);
         // One of the removed files may have contained the tombstone of the range, and files that reach beyond the range

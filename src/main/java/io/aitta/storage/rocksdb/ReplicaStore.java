@@ -126,11 +126,12 @@ public interface ReplicaStore {
     View view();
 
     /**
-     * Like {@link #view}, but the view's reads fill the block cache, which is worthwhile if it seeks often and reads
-     * little.
+     * Keeps the replica's current state, also through a split, an installed snapshot or a drop. Must be closed. It copies
+     * nothing and keeps no file, but compactions keep the rows that it sees. Opening it writes the cached rows back, as for a
+     * {@link #view}.
      */
-    default View cachingView() {
-        return view();
+    default PinnedState pin() {
+        throw new UnsupportedOperationException("this store has no state to pin");
     }
 
     /**
@@ -188,6 +189,28 @@ public interface ReplicaStore {
          */
         boolean isIntact();
 
+        @Override
+        void close();
+    }
+
+    /** See {@link #pin}. Thread-safe. */
+    interface PinnedState extends AutoCloseable {
+        ApplyStateRecord applyState();
+
+        /**
+         * A view of this state, which must be closed too.
+         *
+         * @param fillsCache whether its reads fill the block cache, which is worthwhile if it seeks often and reads little
+         */
+        View view(boolean fillsCache);
+
+        /** Like {@link ReplicaStore#get(List, CommandTable, long)}. */
+        List<GetOutcome> get(List<GetOperation> gets, CommandTable commands, long nowMillis);
+
+        /** Adds a user, who must close the state too. The caller must be a user already. Returns this object. */
+        PinnedState retain();
+
+        /** The state is released when all its users have called this method, each once. */
         @Override
         void close();
     }

@@ -302,24 +302,33 @@ final class RocksReplica implements ReplicaStore {
         long revision = ApplyStates.revisionOf(applyState());
         return cached.atSnapshot(reader -> {
             onSnapshot.run();
-            var guarded = locked.guard(new IntactRows(reader, isIntact));
-            var outcomes = new ArrayList<GetOutcome>();
-            for (long bytes = 0; outcomes.size() < gets.size() && bytes <= Queries.maxBytes(gets); ) {
-                var outcome = Queries.serve(
-                        gets.get(outcomes.size()),
-                        commands,
-                        guarded,
-                        SlotRanges.of(applyState()),
-                        revision,
-                        time,
-                        store.timeLimit(),
-                        store.workMemory(),
-                        onBug);
-                outcomes.add(outcome);
-                bytes += outcome.hasValue() ? outcome.getValue().getValue().size() : outcome.getSerializedSize();
-            }
-            return outcomes;
+            return serve(gets, commands, locked.guard(new IntactRows(reader, isIntact)), applyState(), revision, time);
         });
+    }
+
+    List<GetOutcome> serve(
+            List<GetOperation> gets,
+            CommandTable commands,
+            RowReader reader,
+            ApplyStateRecord state,
+            long revision,
+            ReadTime time) {
+        var outcomes = new ArrayList<GetOutcome>();
+        for (long bytes = 0; outcomes.size() < gets.size() && bytes <= Queries.maxBytes(gets); ) {
+            var outcome = Queries.serve(
+                    gets.get(outcomes.size()),
+                    commands,
+                    reader,
+                    SlotRanges.of(state),
+                    revision,
+                    time,
+                    store.timeLimit(),
+                    store.workMemory(),
+                    onBug);
+            outcomes.add(outcome);
+            bytes += outcome.hasValue() ? outcome.getValue().getValue().size() : outcome.getSerializedSize();
+        }
+        return outcomes;
     }
 
     @Override
@@ -339,13 +348,17 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public View view() {
-        return withReadLock("begin a view", () -> store.viewOf(snapshot(false)));
+    public PinnedState pin() {
+        return withReadLock("pin its state", () -> new RocksPin(this, store, cached.openLastingSnapshot(() -> true)));
     }
 
+    /** Writes the dirty rows back, and reads only RocksDB. So a view that stays open for long keeps no rows in the heap. */
     @Override
-    public View cachingView() {
-        return withReadLock("begin a view", () -> store.viewOf(snapshot(true)));
+    public View view() {
+        return withReadLock("begin a view", () -> {
+            cached.writeBack();
+            return store.viewOf(new RowSnapshot(engine, partition));
+        });
     }
 
     @Override
@@ -355,15 +368,6 @@ final class RocksReplica implements ReplicaStore {
             cached.writeBack();
             return store.viewOf(RowSnapshot.renewable(engine, partition));
         });
-    }
-
-    /**
-     * Writes the dirty rows back, and opens a snapshot that reads only RocksDB. So a view that stays open for long
-     * keeps no rows in the heap.
-     */
-    private RowSnapshot snapshot(boolean fillsCache) throws RocksDBException {
-        cached.writeBack();
-        return new RowSnapshot(engine, partition, fillsCache);
     }
 
     /** See {@link CachedRows#dirtyBytes}. */

@@ -74,8 +74,22 @@ final class RowSnapshot implements AutoCloseable {
     private byte @Nullable [] key;
     private boolean closed;
 
-    RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache) throws RocksDBException {
-        this(engine, partition, fillsCache, null);
+    /** The newest rows of RocksDB. Its reads do not fill the block cache. */
+    RowSnapshot(Engine engine, PartitionId partition) throws RocksDBException {
+        this(engine, partition, null);
+    }
+
+    /** The rows of a RocksDB snapshot, which must stay open until this call returns. */
+    static RowSnapshot of(PinnedRows pinned, boolean fillsCache) {
+        return new RowSnapshot(pinned, fillsCache);
+    }
+
+    private RowSnapshot(PinnedRows pinned, boolean fillsCache) {
+        engine = pinned.engine();
+        sequence = null;
+        applyState = pinned.applyState();
+        options = optionsAt(pinned.options().snapshot(), fillsCache);
+        rows = engine.db().newIterator(options);
     }
 
     /**
@@ -83,21 +97,17 @@ final class RowSnapshot implements AutoCloseable {
      * splits, snapshot installations and drops of the replica during this call.
      */
     static RowSnapshot renewable(Engine engine, PartitionId partition) throws RocksDBException {
-        var snapshot = new RowSnapshot(engine, partition, false, engine.db().getSnapshot());
+        var snapshot = new RowSnapshot(engine, partition, engine.db().getSnapshot());
         engine.renewableSnapshots.add(snapshot);
         return snapshot;
     }
 
-    private RowSnapshot(Engine engine, PartitionId partition, boolean fillsCache, @Nullable Snapshot sequence)
+    private RowSnapshot(Engine engine, PartitionId partition, @Nullable Snapshot sequence)
             throws RocksDBException {
         this.engine = engine;
         this.sequence = sequence;
         upper.set(RowKeys.APPLY_STATES.to());
-        options = new ReadOptions()
-                .setIterateLowerBound(lower.slice)
-                .setIterateUpperBound(upper.slice)
-                .setFillCache(fillsCache)
-                .setSnapshot(sequence);
+        options = optionsAt(sequence, false);
         rows = engine.db().newIterator(options);
         try {
             byte[] applyStateKey = RowKeys.applyState(partition);
@@ -110,6 +120,10 @@ final class RowSnapshot implements AutoCloseable {
             close();
             throw e;
         }
+    }
+
+    private ReadOptions optionsAt(@Nullable Snapshot at, boolean fillsCache) {
+        return new ReadOptions().setIterateLowerBound(lower.slice).setIterateUpperBound(upper.slice).setFillCache(fillsCache).setSnapshot(at);
     }
 
     ApplyStateRecord applyState() {

@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import io.aitta.api.WatchPosition;
+import io.aitta.api.WatchToken;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.hash.Hashing;

@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import io.aitta.api.WatchPosition;
+import io.aitta.api.WatchToken;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;

@@ -488,7 +488,7 @@ final class CacheWorld implements AutoCloseable {
     /** RocksDB may flush at any time, and a crash then leaves what it has now. */
     private void checkRocksDb(PartitionId partition) {
         store.replica(partition);
-        var snapshot = engine.guard().call("check", () -> new RowSnapshot(engine, partition, false));
+        var snapshot = engine.guard().call("check", () -> new RowSnapshot(engine, partition));
         try (var view = store.viewOf(snapshot)) {
             assertThat(rowsOf(view))
                     .as("the rows beside RocksDB's apply state")

@@ -180,7 +180,8 @@ class LargeStoreTest {
 
     private static String randomKey(ReplicaStore replica) {
         var selection = Selection.fromRandomKeyOf(KeyHash.bucketOf(new byte[] {'t'}));
-        try (var view = replica.cachingView()) {
+        try (var pinned = replica.pin();
+                var view = pinned.view(true)) {
             return view.scan(selection, null, key -> true, 1, 1, true, 1)
                     .rows()
                     .get(0)

@@ -1,5 +1,14 @@
 package io.aitta.partition.replica.reads;
 
+import io.aitta.common.Invariant;
+import java.util.Locale;
+import java.util.List;
+import io.aitta.common.Exceptions;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.kv.space.WrongPartition;
+import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
+import io.aitta.partition.replica.requests.PinnedReply;
+import io.aitta.partition.replica.PinnedStates;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
@@ -54,9 +63,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the reads of this node's replicas that take too long for the calling thread: pages of scans, counts and
- * changes. Requests of this node and of other nodes are treated alike. A scan or count holds a snapshot while it reads,
- * so the limit on open snapshots also limits their concurrency. Thread-safe.
+ * Serves the reads of this node's replicas that take too long for the calling thread: pages of scans, counts,
+ * changes, and all reads at a snapshot of the table. Requests of this node and of other nodes are treated alike. A scan or count holds a
+ * snapshot while it reads, so the limit on open snapshots also limits how many wait for a thread. Thread-safe.
  */
 public final class BulkReads implements BulkReader {
     /**
@@ -95,7 +104,11 @@ public final class BulkReads implements BulkReader {
         replicas.onRemoved(openScans::endAllOf);
         stalls.onChange(
                 () -> replicas.all().forEach(replica -> replica.progress().notifyListeners()));
-        system.scheduler().scheduleWithFixedDelay(SWEEP, SWEEP, openScans::endUnused, dispatcher);
+        Runnable sweep = () -> {
+            openScans.endUnused();
+            replicas.pinned().releaseExpired(clock.nanos());
+        };
+        system.scheduler().scheduleWithFixedDelay(SWEEP, SWEEP, sweep, dispatcher);
     }
 
     @Override
@@ -107,6 +120,10 @@ public final class BulkReads implements BulkReader {
             Consumer<Optional<BulkReply>> then) {
         if (query instanceof Query.Search) {
             return searches.tryStart(replica, query, level, deadlineNanos, then);
+        }
+        if (query instanceof Query.AtSnapshot at) {
+            execute(executorForRows(), replica, () -> Optional.of(readPinned(replica, at)), then);
+            return true;
         }
         if (!query.snapshot().isEmpty()) {
             withSnapshot(replica, query, level, reopen(replica, query), then);
@@ -129,6 +146,11 @@ public final class BulkReads implements BulkReader {
     /** The number of snapshots that scans, counts and backups have open on this node. */
     public int openScans() {
         return openScans.size();
+    }
+
+    /** The number of states that this node's replicas keep for snapshots of their tables. */
+    public int pinnedStates() {
+        return replicas.pinned().size();
     }
 
     private boolean isRunning(LocalReplica replica) {
@@ -187,12 +209,9 @@ public final class BulkReads implements BulkReader {
     private void withSnapshot(
             LocalReplica replica, Query query, ReadLevel level, Taken taken, Consumer<Optional<BulkReply>> then) {
         if (taken instanceof Taken.Acquired acquired) {
-            Supplier<Optional<BulkReply>> read = () -> viewFor(replica, query, level, acquired.snapshot())
-                    .map(view -> query instanceof ScanQuery scan
-                            ? scan(replica, scan, level, view, acquired.snapshot())
-                            : query instanceof Query.Run run
-                                    ? run(replica, run.request(), view)
-                                    : count(replica, (Query.Count) query, level, view));
+            var name = new SnapshotId(replica.node(), acquired.snapshot().number());
+            Supplier<Optional<BulkReply>> read = () -> stateFor(replica, query, level, acquired.snapshot())
+                    .map(state -> read(replica, query, state, replica.reads().timeOf(state.applyState(), level), name));
             execute(executorForRows(), replica, read, reply -> {
                 // Release the snapshot before responding, because the request for the next page may come immediately.
                 giveBack(acquired.snapshot(), query, reply.orElse(null));
@@ -224,24 +243,88 @@ public final class BulkReads implements BulkReader {
     }
 
     /**
-     * Opens the snapshot's view, unless an earlier page has. Empty if the query must begin again, because the replica may
+     * Pins the snapshot's state, unless an earlier page has. Empty if the query must begin again, because the replica may
      * no longer serve it, or because a key was locked while the query waited for its thread.
      */
-    private static Optional<ReplicaStore.View> viewFor(
+    private static Optional<PinnedState> stateFor(
             LocalReplica replica, Query query, ReadLevel level, Snapshot snapshot) {
-        if (snapshot.view() == null) {
+        if (snapshot.state() == null) {
             replica.reads()
-                    .read(level, leased -> open(replica.store(), query), ReplicaStore.View::close)
+                    .read(level, leased -> replica.store().pin(), PinnedState::close)
                     .ifPresent(snapshot::opened);
         }
-        return Optional.ofNullable(snapshot.view())
-                .filter(view -> !query.snapshot().isEmpty()
+        return Optional.ofNullable(snapshot.state())
+                .filter(state -> !query.snapshot().isEmpty()
                         || !ReadGate.meetsLock(
-                                query, level, new LockedKeys(view.applyState().getLocks())));
+                                query, level, new LockedKeys(state.applyState().getLocks())));
+    }
+
+    private BulkReply readPinned(LocalReplica replica, Query.AtSnapshot query) {
+        // Read before the pins, or the entry could be applied between the two reads.
+        boolean hasApplied = replica.appliedIndex() >= query.index();
+        String where = "the replica of " + replica.id() + " on " + replica.node();
+        return switch (replicas.pinned().find(replica.id(), query.name(), query.index(), replica.nowNanos())) {
+            case PinnedStates.Found.Pinned(PinnedState state) -> {
+                try (state) {
+                    long nowMillis = Math.max(query.timeMillis(), state.applyState().getTimestampMillis());
+                    yield query.query() instanceof Query.Keys keys
+                            ? get(replica, keys, state, nowMillis)
+                            : read(replica, query.query(), state, nowMillis, null);
+                }
+            }
+            case PinnedStates.Found.Declined() ->
+                new Rejection(
+                        ErrorReason.TOO_MANY_SNAPSHOTS,
+                        String.format(
+                                Locale.ROOT,
+                                "%s keeps no further snapshot: a partition may have %,d, and a node %,d. Close snapshots"
+                                        + " after their use, or give them shorter lifetimes",
+                                where,
+                                PinnedStates.PER_PARTITION,
+                                PinnedStates.PER_NODE));
+            case PinnedStates.Found.Missing()
+            when hasApplied ->
+                new Rejection(
+                        ErrorReason.SNAPSHOT_EXPIRED,
+                        "the snapshot is gone: it was closed, its lifetime is over, or all replicas of " + replica.id()
+                                + " have been restarted, lost or moved since; take a new one");
+            case PinnedStates.Found.Missing _, PinnedStates.Found.Pending _ ->
+                new Rejection(ErrorReason.NO_PRIMARY, where + " has not reached the snapshot yet");
+        };
+    }
+
+    private static BulkReply get(LocalReplica replica, Query.Keys keys, PinnedState state, long nowMillis) {
+        var applied = state.applyState();
+        try {
+            return new PinnedReply.Values(
+                    keys.gets().isEmpty() ? List.of() : state.get(keys.gets(), replica.commands(), nowMillis),
+                    applied.getAppliedIndex(),
+                    applied.getTimestampMillis(),
+                    SlotRanges.of(applied));
+        } catch (WrongPartition wrong) {
+            return new Rejection(ErrorReason.WRONG_PARTITION, Exceptions.messageOf(wrong));
+        } catch (WorkMemory.Exhausted busy) {
+            return new Rejection(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
+        }
+    }
+
+    /** @param name by which a scan's next page finds the state; null if the caller has another name for it */
+    private static BulkReply read(
+            LocalReplica replica, Query query, PinnedState state, long nowMillis, @Nullable SnapshotId name) {
+        try (var view = state.view(fillsCache(query))) {
+            return switch (query) {
+                case ScanQuery scan ->
+                    scan(replica, scan, view, nowMillis, name != null && scan.isKept() ? name.toString() : "");
+                case Query.Count count -> count(replica, count, view, nowMillis);
+                case Query.Run run -> run(replica, run.request(), view);
+                case Query.Keys _, Query.Changes _, Query.Release _, Query.Search _, Query.AtSnapshot _ ->
+                    throw Invariant.unknownKind(query);
+            };
+        }
     }
 
     private static BulkReply scan(
-            LocalReplica replica, ScanQuery query, ReadLevel level, ReplicaStore.View view, Snapshot snapshot) {
+            LocalReplica replica, ScanQuery query, ReplicaStore.View view, long nowMillis, String snapshot) {
         var applied = view.applyState();
         if (!query.everything()
                 && !SlotRanges.of(applied).contains(query.selection().slots())) {
@@ -259,11 +342,10 @@ public final class BulkReads implements BulkReader {
                         maxRows,
                         maxBytes,
                         query.keysOnly(),
-                        replica.reads().timeOf(applied, level));
-        String name = page.next() == null ? "" : new SnapshotId(replica.node(), snapshot.number()).toString();
+                        nowMillis);
         return new ScanReply.Page(
                 page,
-                name,
+                page.next() == null ? "" : snapshot,
                 applied.getAppliedIndex(),
                 applied.getAppliedTerm(),
                 applied.getTimestampMillis(),
@@ -272,11 +354,11 @@ public final class BulkReads implements BulkReader {
     }
 
     /** A scan of a whole table reads each block once, and must not displace clients' data from the cache. */
-    private static ReplicaStore.View open(ReplicaStore store, Query query) {
+    private static boolean fillsCache(Query query) {
         boolean readsAll = query instanceof ScanQuery scan
                 && scan.selection().span().equals(KeySpan.ALL)
                 && !scan.selection().ordered();
-        return readsAll || query instanceof Query.Run ? store.view() : store.cachingView();
+        return !readsAll && !(query instanceof Query.Run);
     }
 
     private static Rejection misrouted(LocalReplica replica, Selection selection) {
@@ -293,11 +375,11 @@ public final class BulkReads implements BulkReader {
                 .isPresent();
     }
 
-    private static BulkReply count(LocalReplica replica, Query.Count query, ReadLevel level, ReplicaStore.View view) {
+    private static BulkReply count(LocalReplica replica, Query.Count query, ReplicaStore.View view, long nowMillis) {
         var applied = view.applyState();
         return SlotRanges.of(applied).contains(query.selection().slots())
                 ? new CountReply.Counted(
-                        view.estimate(query.selection(), replica.reads().timeOf(applied, level)),
+                        view.estimate(query.selection(), nowMillis),
                         applied.getAppliedIndex())
                 : misrouted(replica, query.selection());
     }

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica.reads;
 
+import java.util.LinkedHashSet;
+import java.util.HashMap;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -14,12 +16,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The open scans of a node. Each scan has a snapshot of a replica ({@link Snapshot}), which uses disk space while it is
- * open. So the number of snapshots is limited: a new snapshot replaces the least recently used snapshot, and a snapshot
- * that is unused for a while is closed. A snapshot has one user at a time. Thread-safe.
+ * The open scans of a node. Each scan has a snapshot of a replica ({@link Snapshot}), for which the store keeps overwritten rows.
+ * So a snapshot that is unused for a while is closed, and their number is limited. A snapshot has one user at a time. Thread-safe.
  *
- * <p>After the last page, a snapshot is kept a little longer, in case the client asks for that page again. Such snapshots are
- * replaced first.
+ * <p>After the last page, a snapshot is kept a little longer, in case the client asks for that page again. At the limit, such
+ * snapshots are evicted first, and then those of scans that have never asked for a second page, as a listing of the first few keys
+ * never does. A scan that has continued is never evicted.
  */
 final class OpenScans {
     /** How long a snapshot is kept after the last page, so that a client can ask for a lost page again. */
@@ -32,18 +34,14 @@ final class OpenScans {
     static final class Snapshot {
         private final long number;
         private final PartitionId partition;
-        /**
-         * The store's view; null until the first user has opened it, and after it is closed. Only the current user
-         * accesses it.
-         */
-        private ReplicaStore.@Nullable View view;
+        /** Null until the first user has opened it, and after it is closed. Only the current user accesses it. */
+        private ReplicaStore.@Nullable PinnedState state;
 
         private boolean inUse = true;
         /** Whether the snapshot was removed while it was in use. It is then closed when its user gives it back. */
         private boolean isRemoved;
 
-        /** Whether the last page of the scan was read. */
-        private boolean finished;
+        private boolean hasContinued;
 
         private long keptUntilNanos;
 
@@ -56,12 +54,12 @@ final class OpenScans {
             return number;
         }
 
-        ReplicaStore.@Nullable View view() {
-            return view;
+        ReplicaStore.@Nullable PinnedState state() {
+            return state;
         }
 
-        void opened(ReplicaStore.View newView) {
-            view = newView;
+        void opened(ReplicaStore.PinnedState pinned) {
+            state = pinned;
         }
     }
 
@@ -72,7 +70,7 @@ final class OpenScans {
 
         /**
          * The requested snapshot is in use. If a new snapshot was requested: the limit is reached, and no snapshot can
-         * be replaced because all are in use.
+         * be evicted.
          */
         enum InUse implements Taken {
             INSTANCE
@@ -87,9 +85,14 @@ final class OpenScans {
     private final int max;
     private final long keepNanos;
     private final LongSupplier nanoTime;
-    /** The snapshots by number. Among those that are not in use, the one that was unused for longest is first. */
+    /** The snapshots by number. */
     @GuardedBy("this")
-    private final Map<Long, Snapshot> snapshots = new LinkedHashMap<>();
+    private final Map<Long, Snapshot> snapshots = new HashMap<>();
+
+    /** The snapshots that may be evicted, in that order. None is in use. */
+    @GuardedBy("this")
+    private final LinkedHashSet<Snapshot> evictable = new LinkedHashSet<>();
+
     /**
      * The number of the newest snapshot. Numbers start at a random value, so that a cursor from an earlier process does
      * not name a snapshot of this process.
@@ -106,12 +109,10 @@ final class OpenScans {
     /** Reserves capacity for a new snapshot, which the caller then takes. This may close another snapshot. */
     synchronized Taken open(PartitionId partition) {
         if (snapshots.size() >= max) {
-            var unused = oldest(snapshot -> snapshot.finished && !snapshot.inUse)
-                    .or(() -> oldest(snapshot -> !snapshot.inUse));
-            if (unused.isEmpty()) {
+            if (evictable.isEmpty()) {
                 return Taken.InUse.INSTANCE;
             }
-            end(unused.get());
+            end(evictable.getFirst());
         }
         var snapshot = new Snapshot(++lastNumber, partition);
         snapshots.put(snapshot.number, snapshot);
@@ -128,42 +129,52 @@ final class OpenScans {
             return Taken.InUse.INSTANCE;
         }
         snapshot.inUse = true;
+        snapshot.hasContinued = true;
+        evictable.remove(snapshot);
         return new Taken.Acquired(snapshot);
     }
 
     /** Gives a snapshot back after a page, so that it can be acquired again for the next page. */
     synchronized void giveBack(Snapshot snapshot) {
-        snapshot.finished = false;
-        keep(snapshot, keepNanos);
+        if (keep(snapshot, keepNanos) && !snapshot.hasContinued) {
+            evictable.addLast(snapshot);
+        }
     }
 
     /** Gives a snapshot back after its last page. It is kept for a short time. */
     synchronized void finish(Snapshot snapshot) {
-        snapshot.finished = true;
-        keep(snapshot, Math.min(keepNanos, KEEP_FINISHED.toNanos()));
+        if (keep(snapshot, Math.min(keepNanos, KEEP_FINISHED.toNanos()))) {
+            evictable.addFirst(snapshot);
+        }
     }
 
+    /** Returns false if the snapshot was removed while it was in use. */
     @GuardedBy("this")
-    private void keep(Snapshot snapshot, long nanos) {
+    private boolean keep(Snapshot snapshot, long nanos) {
         snapshot.inUse = false;
+        snapshot.keptUntilNanos = nanoTime.getAsLong() + nanos;
         if (snapshot.isRemoved) {
-            close(snapshot);
-        } else {
-            snapshot.keptUntilNanos = nanoTime.getAsLong() + nanos;
-            snapshots.remove(snapshot.number);
-            snapshots.put(snapshot.number, snapshot);
+            end(snapshot);
         }
+        return !snapshot.isRemoved;
     }
 
     /** Closes a snapshot that the caller uses, or that is not in use. */
     synchronized void end(Snapshot snapshot) {
         snapshots.remove(snapshot.number);
-        close(snapshot);
+        evictable.remove(snapshot);
+        if (snapshot.state != null) {
+            snapshot.state.close();
+            snapshot.state = null;
+        }
     }
 
     /** Closes a snapshot by its number, if it exists. If it is in use, it is closed when its user gives it back. */
     synchronized void release(long number, PartitionId partition) {
-        endAll(snapshot -> snapshot.number == number && snapshot.partition.equals(partition));
+        var snapshot = snapshots.get(number);
+        if (snapshot != null && snapshot.partition.equals(partition)) {
+            remove(snapshot);
+        }
     }
 
     synchronized void endAllOf(PartitionId partition) {
@@ -180,28 +191,19 @@ final class OpenScans {
     }
 
     @GuardedBy("this")
-    private Optional<Snapshot> oldest(Predicate<Snapshot> which) {
-        return snapshots.values().stream().filter(which).findFirst();
-    }
-
-    @GuardedBy("this")
     private void endAll(Predicate<Snapshot> which) {
-        for (var snapshot : new ArrayList<>(snapshots.values())) {
-            if (which.test(snapshot)) {
-                snapshots.remove(snapshot.number);
-                if (snapshot.inUse) {
-                    snapshot.isRemoved = true;
-                } else {
-                    close(snapshot);
-                }
-            }
+        for (var snapshot : snapshots.values().stream().filter(which).toList()) {
+            remove(snapshot);
         }
     }
 
-    private static void close(Snapshot snapshot) {
-        if (snapshot.view != null) {
-            snapshot.view.close();
-            snapshot.view = null;
+    @GuardedBy("this")
+    private void remove(Snapshot snapshot) {
+        if (snapshot.inUse) {
+            snapshots.remove(snapshot.number);
+            snapshot.isRemoved = true;
+        } else {
+            end(snapshot);
         }
     }
 }

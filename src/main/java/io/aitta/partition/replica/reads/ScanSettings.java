@@ -15,6 +15,6 @@ public record ScanSettings(Duration keep, int snapshots) {
         var section = settings.section("aitta.scan");
         return new ScanSettings(
                 section.duration("keep", Duration.ofSeconds(1), Duration.ofHours(1)),
-                section.integer("snapshots", 1, 10_000));
+                section.integer("snapshots", 1, 100_000));
     }
 }

@@ -75,6 +75,7 @@ public final class RequestCodec {
             case ReadLevel.Eventual eventual -> read.setMaxStalenessMillis(eventual.maxStalenessMillis());
             case ReadLevel.Live live -> read.setLiveIndex(live.index());
             case ReadLevel.Strong _ -> {}
+            case ReadLevel.Pinned _ -> throw new IllegalArgumentException("a snapshot is sent as part of the query");
         }
         return read;
     }
@@ -110,6 +111,12 @@ public final class RequestCodec {
                         .setMaxBytes(changes.maxBytes())
                         .setLongPoll(changes.longPoll()));
             case Query.Release release -> read.setRelease(release.snapshot());
+            case Query.AtSnapshot at ->
+                read.setAtSnapshot(Read.AtSnapshot.newBuilder()
+                        .setName(at.name())
+                        .setIndex(at.index())
+                        .setTimeMillis(at.timeMillis())
+                        .setRead(encode(at.query(), Read.newBuilder())));
         };
     }
 
@@ -132,6 +139,10 @@ public final class RequestCodec {
                                 : KeyPrefixes.of(read.getSearch().getReadableList()));
             case RUN -> new Query.Run(read.getRun());
             case RELEASE -> new Query.Release(read.getRelease());
+            case AT_SNAPSHOT -> {
+                var at = read.getAtSnapshot();
+                yield new Query.AtSnapshot(at.getName(), at.getIndex(), at.getTimeMillis(), query(at.getRead()));
+            }
             case QUERY_NOT_SET -> throw new IllegalArgumentException("a request of an unknown kind");
         };
     }
@@ -144,7 +155,8 @@ public final class RequestCodec {
                 .setKeysOnly(query.keysOnly())
                 .setSnapshot(query.snapshot())
                 .setRelaxed(query.relaxed())
-                .setEverything(query.everything());
+                .setEverything(query.everything())
+                .setIsNotKept(!query.isKept());
         Optional.ofNullable(query.tag()).ifPresent(scan::setTag);
         Optional.ofNullable(query.after()).ifPresent(scan::setAfter);
         return scan;
@@ -160,7 +172,8 @@ public final class RequestCodec {
                 scan.getKeysOnly(),
                 scan.getSnapshot(),
                 scan.getRelaxed(),
-                scan.getEverything());
+                scan.getEverything(),
+                !scan.getIsNotKept());
     }
 
     private static Read.Selection.Builder encode(Selection selection) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.remote;
 
+import io.aitta.partition.replica.requests.PinnedReply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.SlotRanges;
@@ -160,6 +161,11 @@ final class ResponseCodec {
                         .setSlots(SlotRanges.encode(kept.slots()));
             case SearchReply.Answered answered -> result.setSearch(answered.reply());
             case RunReply.Read read -> result.setRun(read.response());
+            case PinnedReply.Values values ->
+                result.setPinned(Result.Outcomes.newBuilder().addAllOutcomes(values.outcomes()))
+                        .setIndex(values.index())
+                        .setTimestampMillis(values.timestampMillis())
+                        .setSlots(SlotRanges.encode(values.slots()));
             case CountReply.Counted counted -> {
                 var estimate = counted.estimate();
                 yield result.setIndex(counted.index())
@@ -200,6 +206,8 @@ final class ResponseCodec {
                         result.getLocked());
             case SEARCH -> new SearchReply.Answered(result.getSearch());
             case RUN -> new RunReply.Read(result.getRun());
+            case PINNED ->
+                new PinnedReply.Values(result.getPinned().getOutcomesList(), index, result.getTimestampMillis(), slots);
             case KEPT_AFTER -> new ChangesReply.RetainedRange(result.getKeptAfter(), index, slots);
             case ESTIMATE ->
                 new CountReply.Counted(

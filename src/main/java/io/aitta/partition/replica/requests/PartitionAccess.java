@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.requests;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -161,6 +162,15 @@ public interface PartitionAccess {
      * snapshot.
      */
     CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos);
+
+    /**
+     * Asks a partition's primary for the state that it has just pinned, without any values. TOO_MANY_SNAPSHOTS if it has declined.
+     *
+     * @param index of the log entry with the pin, or a later one
+     */
+    default CompletionStage<PinnedReply> pinned(PartitionId partition, ByteString name, long index, long deadlineNanos) {
+        return CompletableFuture.completedFuture(new Rejection(ErrorReason.INTERNAL, "snapshots are not available"));
+    }
 
     /** Reads changes from a replica's binlog, for watches and incremental backups. */
     CompletionStage<ChangesReply> changes(

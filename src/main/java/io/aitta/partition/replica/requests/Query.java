@@ -11,7 +11,7 @@ import java.util.List;
 
 /** What a {@code Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
 public sealed interface Query
-        permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release, Query.Search, Query.Run {
+        permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release, Query.Search, Query.Run, Query.AtSnapshot {
     /**
      * The {@code SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
      * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.
@@ -24,6 +24,15 @@ public sealed interface Query
     record Keys(List<GetOperation> gets) implements Query {}
 
     record Count(Selection selection) implements Query {}
+
+    /**
+     * Keys, a page or a count, from the state that a replica has pinned for a snapshot of the table.
+     *
+     * @param index the pin is in the log up to this index. A replica may have pinned a later entry with the same name, if a
+     *     lock request was delivered twice, and must not serve that state
+     * @param timeMillis the time by which keys have expired in the snapshot, in Unix milliseconds
+     */
+    record AtSnapshot(ByteString name, long index, long timeMillis, Query query) implements Query {}
 
     /** Reads stored rows, or their totals, for a load. */
     record Run(RunRequest request) implements Query {}

@@ -1,4 +1,6 @@
 package io.aitta.partition.replica.requests;
+import io.aitta.common.SlotRange;
+import com.google.protobuf.ByteString;
 
 /** How fresh a read must be. */
 public sealed interface ReadLevel {
@@ -24,4 +26,13 @@ public sealed interface ReadLevel {
      * there is no such replica, from the primary.
      */
     record Live(long index) implements ReadLevel {}
+
+    /**
+     * At a snapshot of the table, from any replica that has pinned it. The router turns such a read into a
+     * {@link Query.AtSnapshot}, which explains the other components.
+     *
+     * @param slots all slots of the snapshot
+     * @param partition the one that had the keys when the snapshot was taken, which may have been split since
+     */
+    record Pinned(ByteString name, SlotRange slots, int partition, long index, long timeMillis) implements ReadLevel {}
 }

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param relaxed continue with a newer snapshot if the snapshot of the previous page is closed
  * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
  *     of the previous page, tag and {@code keysOnly} are ignored, and the snapshot may lack slots of the selection
+ * @param isKept whether the replica keeps its snapshot for the next page
  */
 public record ScanQuery(
         Selection selection,
@@ -26,9 +27,29 @@ public record ScanQuery(
         boolean keysOnly,
         String snapshot,
         boolean relaxed,
-        boolean everything)
+        boolean everything,
+        boolean isKept)
         implements Query {
+    /** A query whose snapshot is kept. */
+    public ScanQuery(
+            Selection selection,
+            @Nullable ByteString tag,
+            @Nullable ByteString after,
+            int maxRows,
+            int maxBytes,
+            boolean keysOnly,
+            String snapshot,
+            boolean relaxed,
+            boolean everything) {
+        this(selection, tag, after, maxRows, maxBytes, keysOnly, snapshot, relaxed, everything, true);
+    }
+
+    /** The same query, after which the replica keeps nothing. A node of release 0.6.0 still names a snapshot to release. */
+    public ScanQuery notKept() {
+        return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, snapshot, relaxed, everything, false);
+    }
+
     public ScanQuery withNewSnapshot() {
-        return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything);
+        return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything, isKept);
     }
 }

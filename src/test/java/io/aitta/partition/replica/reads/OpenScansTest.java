@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.reads;
 
+import io.aitta.partition.replica.FakePinnedState;
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -23,7 +24,7 @@ class OpenScansTest {
 
     private final AtomicLong now = new AtomicLong();
     private final OpenScans openScans = new OpenScans(3, Duration.ofSeconds(30), now::get);
-    private final Set<FakeView> open = new HashSet<>();
+    private final Set<FakePinnedState> open = new HashSet<>();
 
     @Test
     void aSnapshotHasOneUserAtATime() {
@@ -35,7 +36,7 @@ class OpenScansTest {
     }
 
     @Test
-    void atTheLimitTheLeastRecentlyUsedSnapshotIsEvicted() {
+    void atTheLimitTheOldestScanThatHasNotContinuedIsEvicted() {
         var first = kept(PARTITION);
         var second = kept(PARTITION);
         var third = kept(PARTITION);
@@ -47,6 +48,17 @@ class OpenScansTest {
         assertThat(openScans.acquire(first.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
         assertThat(openScans.acquire(third.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
         assertThat(open).hasSize(3);
+    }
+
+    @Test
+    void aScanThatHasContinuedIsNeverEvicted() {
+        var job = kept(PARTITION);
+        openScans.acquire(job.number(), PARTITION);
+        openScans.giveBack(job);
+        for (int listings = 0; listings < 10; listings++) {
+            kept(PARTITION);
+        }
+        assertThat(openScans.acquire(job.number(), PARTITION)).isInstanceOf(Taken.Acquired.class);
     }
 
     @Test
@@ -123,55 +135,7 @@ class OpenScansTest {
 
     private Snapshot open(PartitionId partition) {
         var snapshot = ((Taken.Acquired) openScans.open(partition)).snapshot();
-        snapshot.opened(new FakeView());
+        snapshot.opened(new FakePinnedState(open, 0));
         return snapshot;
-    }
-
-    private final class FakeView implements ReplicaStore.View {
-        FakeView() {
-            open.add(this);
-        }
-
-        @Override
-        public ApplyStateRecord applyState() {
-            return ApplyStateRecord.getDefaultInstance();
-        }
-
-        @Override
-        public ReplicaStore.Page scan(
-                Selection selection,
-                ByteString after,
-                Predicate<ByteString> wanted,
-                int maxRows,
-                int maxBytes,
-                boolean keysOnly,
-                long nowMillis) {
-            throw new AssertionError("nobody scans here");
-        }
-
-        @Override
-        public ReplicaStore.Estimate estimate(Selection selection, long nowMillis) {
-            throw new AssertionError("nobody counts here");
-        }
-
-        @Override
-        public ReplicaStore.Page everything(Selection selection, ByteString after, int maxRows, int maxBytes) {
-            throw new AssertionError("nobody reads everything here");
-        }
-
-        @Override
-        public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
-            throw new AssertionError("no snapshots are sent here");
-        }
-
-        @Override
-        public boolean readInto(ContentDigest digest, int maxBytes) {
-            throw new AssertionError("nobody compares here");
-        }
-
-        @Override
-        public void close() {
-            assertThat(open.remove(this)).as("closed once").isTrue();
-        }
     }
 }

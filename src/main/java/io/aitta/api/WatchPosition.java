@@ -1,4 +1,4 @@
-package io.aitta.api.watch;
+package io.aitta.api;
 
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.SlotRanges;
@@ -12,12 +12,12 @@ import java.util.stream.Stream;
  * which owned the {@code slots} at that index. A watch learns of splits from the logs alone, so it does not matter how
  * recent its node's topology is.
  */
-record WatchPosition(int partition, SlotRange slots, long index) {
-    WatchPosition at(long newIndex) {
+public record WatchPosition(int partition, SlotRange slots, long index) {
+    public WatchPosition at(long newIndex) {
         return new WatchPosition(partition, slots, newIndex);
     }
 
-    Optional<WatchPosition> within(SlotRange wanted) {
+    public Optional<WatchPosition> within(SlotRange wanted) {
         return slots.intersection(wanted).map(both -> new WatchPosition(partition, both, index));
     }
 
@@ -25,7 +25,7 @@ record WatchPosition(int partition, SlotRange slots, long index) {
      * The positions that replace this one when the entry at its index is a split: one in the parent, one in the child,
      * or both, depending on which of them own the watched slots afterwards.
      */
-    List<WatchPosition> after(Split split) {
+    public List<WatchPosition> after(Split split) {
         var departing = SlotRanges.decode(split.getSlots());
         var parent = within(new SlotRange(0, departing.first() - 1));
         var child = new WatchPosition(split.getChild(), slots, index).within(departing);

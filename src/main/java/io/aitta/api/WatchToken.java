@@ -1,11 +1,9 @@
-package io.aitta.api.watch;
+package io.aitta.api;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.api.ApiException;
-import io.aitta.api.TableRoutes;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Seals;
@@ -28,11 +26,11 @@ import java.util.zip.CRC32C;
  *
  * @param positions at least one; their slot ranges are adjacent and in ascending order
  */
-record WatchToken(TableRoutes table, List<WatchPosition> positions) {
+public record WatchToken(TableRoutes table, List<WatchPosition> positions) {
     private static final byte VERSION = 4;
     private static final int BODY_AT = 1 + Integer.BYTES;
 
-    ByteString encode() {
+    public ByteString encode() {
         var body = new ByteArrayOutputStream();
         var out = CodedOutputStream.newInstance(body);
         try {
@@ -57,7 +55,7 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
     }
 
     /** @throws ApiException with BAD_TOKEN if the token does not belong to this table, or TOKEN_EXPIRED */
-    static WatchToken decode(ByteString encoded, TableRoutes table) {
+    public static WatchToken decode(ByteString encoded, TableRoutes table) {
         if (encoded.size() < BODY_AT || encoded.byteAt(0) != VERSION) {
             throw bad("it was not created by this release");
         }
@@ -112,16 +110,17 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
         return positions;
     }
 
+    SlotRange slots() {
+        return new SlotRange(positions.getFirst().slots().first(), positions.getLast().slots().last());
+    }
+
     /**
      * Returns this token narrowed to the wanted slots.
      *
      * @throws ApiException with BAD_TOKEN if the token does not cover all of them
      */
-    WatchToken only(SlotRange wanted) {
-        var covered = new SlotRange(
-                positions.get(0).slots().first(),
-                positions.get(positions.size() - 1).slots().last());
-        if (!covered.contains(wanted)) {
+    public WatchToken only(SlotRange wanted) {
+        if (!slots().contains(wanted)) {
             throw bad("it belongs to a watch of other keys");
         }
         return new WatchToken(
@@ -143,7 +142,7 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
      * The error for a watch whose table has had a forced recovery. A recovery reuses log indexes, so a watch that
      * continued would skip new changes.
      */
-    static ApiException expiredByRecovery() {
+    public static ApiException expiredByRecovery() {
         return ApiException.of(
                 ErrorReason.TOKEN_EXPIRED,
                 "a partition of the table was recovered by force, which may have undone changes; watch without a token,"

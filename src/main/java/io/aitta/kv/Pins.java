@@ -1,0 +1,63 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.KeyLocked;
+import io.aitta.kv.space.WrongPartition;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Pin;
+import io.aitta.proto.record.v1.PinOperation;
+import io.aitta.proto.v1.TurnNumber;
+
+/**
+ * The operations that take and close a snapshot of a table. A {@link Pin} in a log entry makes each replica keep its state after
+ * that entry, under the pin's name.
+ *
+ * <p>If one partition has all slots of the snapshot, its primary logs the pin as soon as none of their keys is locked. Otherwise
+ * the coordinator locks all partitions, and each logs the pin with its lock. No partition changes until the turn is committed, so
+ * these states were current together, and have all or nothing of each transaction.
+ */
+public final class Pins {
+    private Pins() {}
+
+    /** @param name random, so that no other snapshot has it */
+    public static byte[] take(ByteString name, SlotRange slots, int lifetimeMillis) {
+        var pin = Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis);
+        return encode(PinOperation.newBuilder().setPin(pin).setSlots(SlotRanges.encode(slots)));
+    }
+
+    /** For each partition of the snapshot. It is safe to apply twice. */
+    public static byte[] close(ByteString name) {
+        return encode(PinOperation.newBuilder().setPin(Pin.newBuilder().setName(name)));
+    }
+
+    private static byte[] encode(PinOperation.Builder pin) {
+        return Operations.encode(Operation.newBuilder().setPin(pin), null);
+    }
+
+    /**
+     * The operation as one turn runs it. A turn that is not committed may leave pins in some partitions. The next attempt must
+     * have another name, or it would mix these states with later ones.
+     */
+    public static Operation inTurn(Operation operation, TurnNumber turn) {
+        var renamed = operation.toBuilder();
+        var pin = renamed.getPinBuilder().getPinBuilder();
+        pin.setName(pin.getName().concat(turn.toByteString()));
+        return renamed.build();
+    }
+
+    /** The caller logs the pin. */
+    static void run(PinOperation operation, WriteView keys, Outcome.Builder outcome) {
+        if (operation.hasSlots()) {
+            var slots = SlotRanges.decode(operation.getSlots());
+            WrongPartition.check(slots, keys.slots());
+            // The coordinator may have acknowledged a write of a locked key.
+            if (keys.rows().locked().containsAny(key -> slots.contains(KeySlots.slotOf(key)))) {
+                throw new KeyLocked();
+            }
+        }
+        outcome.setPinned(operation.getPin().getName());
+    }
+}

@@ -1,0 +1,162 @@
+package io.aitta.partition.replica;
+
+import java.util.function.LongSupplier;
+import java.util.Set;
+import java.util.HashSet;
+import com.google.common.collect.HashBasedTable;
+import com.google.common.collect.Table;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.Pin;
+import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/**
+ * The states that this node's replicas keep for snapshots of their tables: see {@link io.aitta.kv.Pins}. A state is kept until
+ * its pin is closed, its lifetime is over, or its replica stops. At a limit, a new pin is declined, and no other is evicted.
+ *
+ * <p>The primary's decision counts, because the node that takes a snapshot asks it. A secondary allows twice as many pins, so
+ * that it still has those of its primary if it closes others later. Thread-safe.
+ */
+public final class PinnedStates {
+    /** A partition is in every snapshot of its whole table, so this limits those too. */
+    public static final int PER_PARTITION = 1_000;
+
+    /** A pin takes about 1 KiB of memory. */
+    public static final int PER_NODE = 50_000;
+
+    /** For how long a replica can say that it has declined a pin. */
+    private static final long DECLINED_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    /** What a replica has for a name. */
+    public sealed interface Found {
+        /** The caller must close the state. */
+        record Pinned(PinnedState state) implements Found {}
+
+        /** The replica is applying an entry with pins, which may have this one. */
+        record Pending() implements Found {}
+
+        record Declined() implements Found {}
+
+        record Missing() implements Found {}
+    }
+
+    private record Kept(PinnedState state, long untilNanos) {}
+
+    private final int perPartition;
+    private final int perNode;
+
+    @GuardedBy("this")
+    private final Table<PartitionId, ByteString, Kept> kept = HashBasedTable.create();
+
+    /** The size of {@link #kept}, which would take a step for each partition. */
+    @GuardedBy("this")
+    private int size;
+
+    /** Until when each declined pin is remembered. */
+    @GuardedBy("this")
+    private final Table<PartitionId, ByteString, Long> declined = HashBasedTable.create();
+
+    @GuardedBy("this")
+    private final Set<PartitionId> pending = new HashSet<>();
+
+    PinnedStates(int perPartition, int perNode) {
+        this.perPartition = perPartition;
+        this.perNode = perNode;
+    }
+
+    /**
+     * Applies an entry to a replica's store, and follows its pins. Only the replica's thread calls it.
+     *
+     * @param open pins the replica's current state
+     */
+    void apply(
+            PartitionId partition,
+            Runnable applyEntry,
+            List<Pin> pins,
+            boolean isPrimary,
+            Supplier<PinnedState> open,
+            long nowNanos) {
+        setPending(partition, true);
+        try {
+            applyEntry.run();
+            pins.forEach(pin -> follow(partition, pin, isPrimary, open, nowNanos));
+        } finally {
+            setPending(partition, false);
+        }
+    }
+
+    private synchronized void setPending(PartitionId partition, boolean isPending) {
+        if (isPending) {
+            pending.add(partition);
+        } else {
+            pending.remove(partition);
+        }
+    }
+
+    private void follow(PartitionId partition, Pin pin, boolean isPrimary, Supplier<PinnedState> open, long nowNanos) {
+        // A copy, because the name is a view of the whole entry.
+        var name = ByteString.copyFrom(pin.getName().asReadOnlyByteBuffer());
+        if (pin.getLifetimeMillis() == 0) {
+            release(partition, name);
+        } else if (admits(partition, name, isPrimary ? 1 : 2, nowNanos)) {
+            // Outside the lock, because it may wait for the disk.
+            var state = open.get();
+            add(partition, name, new Kept(state, nowNanos + TimeUnit.MILLISECONDS.toNanos(pin.getLifetimeMillis())));
+        }
+    }
+
+    private synchronized boolean admits(PartitionId partition, ByteString name, int factor, long nowNanos) {
+        if (kept.contains(partition, name)) {
+            return false;
+        } else if (kept.row(partition).size() < factor * perPartition && size < factor * perNode) {
+            return true;
+        }
+        declined.put(partition, name, nowNanos + DECLINED_NANOS);
+        return false;
+    }
+
+    private synchronized void add(PartitionId partition, ByteString name, Kept state) {
+        kept.put(partition, name, state);
+        size++;
+    }
+
+    /** @param index see {@link io.aitta.partition.replica.requests.Query.AtSnapshot#index} */
+    public synchronized Found find(PartitionId partition, ByteString name, long index, long nowNanos) {
+        Kept found = kept.get(partition, name);
+        if (found != null && found.state.applyState().getAppliedIndex() <= index && found.untilNanos - nowNanos > 0) {
+            return new Found.Pinned(found.state.retain());
+        } else if (declined.contains(partition, name)) {
+            return new Found.Declined();
+        }
+        return pending.contains(partition) ? new Found.Pending() : new Found.Missing();
+    }
+
+    private synchronized void release(PartitionId partition, ByteString name) {
+        declined.remove(partition, name);
+        Kept removed = kept.remove(partition, name);
+        if (removed != null) {
+            size--;
+            removed.state.close();
+        }
+    }
+
+    synchronized void releaseAllOf(PartitionId partition) {
+        List.copyOf(kept.row(partition).keySet()).forEach(name -> release(partition, name));
+    }
+
+    public synchronized void releaseExpired(long nowNanos) {
+        declined.values().removeIf(untilNanos -> untilNanos - nowNanos <= 0);
+        kept.cellSet().stream()
+                .filter(cell -> cell.getValue().untilNanos - nowNanos <= 0)
+                .toList()
+                .forEach(cell -> release(cell.getRowKey(), cell.getColumnKey()));
+    }
+
+    public synchronized int size() {
+        return size;
+    }
+}

@@ -1,0 +1,67 @@
+package io.aitta.partition.routing;
+
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.partition.replica.requests.BulkReply;
+import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import io.aitta.common.NodeId;
+
+/**
+ * Finds a replica for a read at a snapshot of a table. Any replica that has pinned the snapshot may serve the read, but one that has
+ * restarted or was added since has not. So the replicas are asked in turn, beginning with this node's own. Thread-safe.
+ */
+record SnapshotReads(ReplicaChooser chooser, Sender sender) {
+    @FunctionalInterface
+    interface Sender {
+        CompletionStage<BulkReply> send(PartitionId partition, Query query, NodeId node, long deadlineNanos);
+    }
+
+    /**
+     * @param current the partition that has the keys now
+     * @param slots those that the query reads
+     */
+    CompletionStage<BulkReply> read(
+            PartitionId current, Query query, SlotRange slots, ReadLevel.Pinned level, long deadlineNanos) {
+        if (!level.slots().contains(slots)) {
+            return CompletableFuture.completedFuture(new Rejection(
+                    ErrorReason.BAD_SNAPSHOT,
+                    "the snapshot has only the keys of one hash tag, and the request reads others; take one of the whole table"));
+        }
+        var partition = current.sibling(level.partition());
+        var pinned = new Query.AtSnapshot(level.name(), level.index(), level.timeMillis(), query);
+        var own = Stream.of(chooser.self()).filter(self -> chooser.replicas().get(partition) != null);
+        var nodes = Stream.concat(own, chooser.placements().nodesFor(partition, node -> true))
+                .filter(node -> chooser.isWorking(node, partition))
+                .distinct()
+                .toList();
+        return nodes.isEmpty()
+                ? CompletableFuture.completedFuture(chooser.noRoute(partition))
+                : ask(nodes, node -> sender.send(partition, pinned, node, deadlineNanos));
+    }
+
+    private static CompletionStage<BulkReply> ask(List<NodeId> nodes, Function<NodeId, CompletionStage<BulkReply>> read) {
+        return read.apply(nodes.getFirst()).thenCompose(reply -> {
+            if (nodes.size() == 1
+                    || !(reply instanceof Rejection rejection)
+                    || rejection.reason() == ErrorReason.WRONG_PARTITION) {
+                return CompletableFuture.completedFuture(reply);
+            }
+            // The snapshot is gone only if no replica may serve a later attempt.
+            return ask(nodes.subList(1, nodes.size()), read).thenApply(later -> lacksPin(later) ? reply : later);
+        });
+    }
+
+    private static boolean lacksPin(BulkReply reply) {
+        return reply instanceof Rejection rejection
+                && (rejection.reason() == ErrorReason.SNAPSHOT_EXPIRED
+                        || rejection.reason() == ErrorReason.TOO_MANY_SNAPSHOTS);
+    }
+}

@@ -1,0 +1,99 @@
+package io.aitta.partition.replica;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.PinnedStates.Found;
+import io.aitta.proto.record.v1.Pin;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class PinnedStatesTest {
+    private static final PartitionId FIRST = new PartitionId("t", 3, 0);
+    private static final PartitionId SECOND = FIRST.sibling(1);
+
+    private final PinnedStates states = new PinnedStates(2, 3);
+    private final Set<FakePinnedState> open = new HashSet<>();
+    private boolean isPrimary = true;
+    private long index;
+    private long nowNanos;
+
+    @Test
+    void atALimitANewPinIsDeclinedAndNoOtherIsEvicted() {
+        List.of("a", "b", "c").forEach(name -> pin(FIRST, name, 100));
+        List.of("d", "e").forEach(name -> pin(SECOND, name, 100));
+
+        assertThat(find(FIRST, "a")).isEqualTo(Found.Pinned.class);
+        assertThat(find(FIRST, "c")).isEqualTo(Found.Declined.class);
+        assertThat(find(SECOND, "d")).isEqualTo(Found.Pinned.class);
+        assertThat(find(SECOND, "e")).isEqualTo(Found.Declined.class);
+
+        pin(FIRST, "a", 0);
+        pin(SECOND, "f", 100);
+        assertThat(find(FIRST, "a")).isEqualTo(Found.Missing.class);
+        assertThat(find(SECOND, "f")).isEqualTo(Found.Pinned.class);
+        assertThat(open).hasSize(states.size()).hasSize(3);
+    }
+
+    @Test
+    void aSecondaryKeepsMorePinsThanAPrimary() {
+        isPrimary = false;
+        List.of("a", "b", "c", "d", "e").forEach(name -> pin(FIRST, name, 100));
+        assertThat(open).hasSize(4);
+    }
+
+    @Test
+    void aStateEndsWithItsLifetimeOrItsReplicaButNotDuringARead() {
+        pin(FIRST, "short", 100);
+        pin(SECOND, "long", 200);
+        var reading = (Found.Pinned) states.find(FIRST, ByteString.copyFromUtf8("short"), index, nowNanos);
+        nowNanos += MILLISECONDS.toNanos(100);
+        assertThat(find(FIRST, "short")).isEqualTo(Found.Missing.class);
+
+        states.releaseExpired(nowNanos);
+        assertThat(open).hasSize(2);
+        reading.state().close();
+        assertThat(open).hasSize(1);
+        states.releaseAllOf(SECOND);
+        assertThat(open).isEmpty();
+        assertThat(states.size()).isZero();
+    }
+
+    @Test
+    void aPinThatIsLoggedAgainNeverServesTheLaterState() {
+        pin(FIRST, "a", 100);
+        pin(FIRST, "a", 100);
+        index = 1;
+        assertThat(find(FIRST, "a")).isEqualTo(Found.Pinned.class);
+
+        states.releaseAllOf(FIRST);
+        pin(FIRST, "a", 100);
+        index = 1;
+        assertThat(find(FIRST, "a")).isEqualTo(Found.Missing.class);
+    }
+
+    @Test
+    void aPinIsNotMissingWhileItsEntryIsApplied() {
+        Runnable apply = () -> assertThat(find(FIRST, "a")).isEqualTo(Found.Pending.class);
+        states.apply(FIRST, apply, List.of(), true, () -> new FakePinnedState(open, index), nowNanos);
+        assertThat(find(FIRST, "a")).isEqualTo(Found.Missing.class);
+    }
+
+    private void pin(PartitionId partition, String name, int lifetimeMillis) {
+        var pin = Pin.newBuilder().setName(ByteString.copyFromUtf8(name)).setLifetimeMillis(lifetimeMillis);
+        states.apply(
+                partition, () -> index++, List.of(pin.build()), isPrimary, () -> new FakePinnedState(open, index), nowNanos);
+    }
+
+    private Class<?> find(PartitionId partition, String name) {
+        var found = states.find(partition, ByteString.copyFromUtf8(name), index, nowNanos);
+        if (found instanceof Found.Pinned(var state)) {
+            state.close();
+        }
+        return found.getClass();
+    }
+}

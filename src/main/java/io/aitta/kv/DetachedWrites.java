@@ -66,7 +66,7 @@ public final class DetachedWrites {
             RowReader stored, ByteString key, ValueType type, List<Element> elements, long expiresAtMillis) {
         var rows = MeteredRows.ofEntry(stored, SlotRange.ALL, NO_TIME_LIMIT, memory, false, Optional.empty());
         var before = new LogTail(SlotRange.ALL, 0, version - 1, true, Optional.empty());
-        var keys = WriteView.ofEntry(rows, before, new LogClock(0), history, false, message -> 0);
+        var keys = WriteView.ofEntry(rows, before, new LogClock(0), history, EventOptions.NONE, message -> 0);
         keys.begin(KeySpace.maxBytes(limits));
         try {
             if (type == ValueType.VALUE_TYPE_STRING) {

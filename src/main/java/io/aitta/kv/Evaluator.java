@@ -292,7 +292,7 @@ public final class Evaluator {
         var rows = MeteredRows.ofEntry(
                 pending.over(store), tail.slots(), settings.timeLimit(), claim, claimsEarly, growthRejection);
         var keys = WriteView.ofEntry(
-                rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
+                rows, tail, clock, removals, settings.events().get(), settings.subscribers());
         keys.respect(locks.locked());
         keys.continueRequests(requestIds);
         keys.withdrawFirstSplits(isFirstSplitWithdrawn);

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import java.util.function.Supplier;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.kv.space.TimeLimit;
@@ -24,8 +25,7 @@ import java.util.function.ToIntFunction;
  * @param removals the node's history of removed keys
  * @param deferral defers operations whose rows are not in memory
  * @param subscribers counts the subscribers of a message, which is the reply of PUBLISH
- * @param announcesExpired whether the table currently publishes the keyspace event {@code expired}; called for each
- *     entry
+ * @param events the current options of the table; called for each entry
  */
 public record EvaluatorSettings(
         CommandTable commands,
@@ -39,4 +39,4 @@ public record EvaluatorSettings(
         RemovalHistory removals,
         Deferral deferral,
         ToIntFunction<Publication> subscribers,
-        BooleanSupplier announcesExpired) {}
+        Supplier<EventOptions> events) {}

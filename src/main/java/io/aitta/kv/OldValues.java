@@ -1,5 +1,9 @@
 package io.aitta.kv;
 
+import io.aitta.proto.v1.ValueType;
+import io.aitta.kv.types.Strings;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.rows.Chunks;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.types.Elements;
@@ -12,20 +16,24 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds to a change what a replica must know about the value that the change replaces or deletes.
- *
- * @param announcesExpired whether the table publishes the keyspace event {@code expired}. Every set then reads the old row
+ * Adds to a change what replicas and watchers must know about the value that the change replaces or deletes.
  */
-record OldValues(WriteView keys, boolean announcesExpired) {
+record OldValues(WriteView keys, EventOptions events) {
     /**
      * The deletion of a collection lists its rows only if their names total at most this many bytes. Otherwise it uses
      * a range tombstone. See {@link Elements#FEW_ROWS}.
      */
     private static final int LISTED_NAME_BYTES = 8 << 10;
 
+    /** A larger previous value is omitted, so that an event with a new value of the same size stays well below gRPC's limit. */
+    private static final int MAX_PREVIOUS_BYTES = 1 << 20;
+
+    /** Previous values take at most this part of an operation's size limit, so that a deletion never exceeds that limit. */
+    private static final int PREVIOUS_SHARE_DIVISOR = 4;
+
     /** The row that a change of the kind SET overwrites; empty if there is none, or if the change does not depend on it. */
     Optional<StoredValue> overwritten(ChangeOrBuilder set) {
-        if (!keys.mayHoldCollections() && set.getExpiresAtMillis() == 0 && !announcesExpired) {
+        if (!keys.mayHoldCollections() && set.getExpiresAtMillis() == 0 && !events.needOldValue()) {
             return Optional.empty();
         }
         return keys.storedRow(set.getKey());
@@ -39,8 +47,29 @@ record OldValues(WriteView keys, boolean announcesExpired) {
      * miss the new value.
      */
     void overwrite(StoredValue old, Change.Builder change) {
-        change.setReplacesExpired(announcesExpired && Expiry.hasPassed(old.getExpiresAtMillis(), keys.nowMillis()));
-        dropFields(old, replaceExpiry(old, change));
+        change.setReplacesExpired(events.announcesExpired() && Expiry.hasPassed(old.getExpiresAtMillis(), keys.nowMillis()));
+        dropFields(old, replaceExpiry(old, addPrevious(old, change)));
+    }
+
+    /** Adds to a change what is needed to delete the old value. */
+    Change.Builder remove(StoredValue old, Change.Builder change) {
+        return dropFields(old, addPrevious(old, change).setStaleExpiryMillis(Expiry.dueMillis(old)));
+    }
+
+    private Change.Builder addPrevious(StoredValue old, Change.Builder change) {
+        if (!events.hasPreviousValues()
+                || ValueTypes.of(old) != ValueType.VALUE_TYPE_STRING
+                || change.getKind() != Change.Kind.EXPIRED && Expiry.isExpired(old, keys.nowMillis())) {
+            return change;
+        }
+        var previous = change.getPreviousBuilder().setVersion(old.getVersion());
+        long spareBytes = keys.rows().maxBytes() / PREVIOUS_SHARE_DIVISOR - keys.rows().operationLogBytes();
+        if (Chunks.length(old) > Math.min(MAX_PREVIOUS_BYTES, spareBytes)) {
+            previous.setIsOmitted(true);
+        } else {
+            previous.setValue(Strings.whole(keys, change.getKey(), old).getValue());
+        }
+        return change;
     }
 
     /** Makes a change discard the value that its key had before the operation, instead of a superseded value. */
@@ -48,12 +77,12 @@ record OldValues(WriteView keys, boolean announcesExpired) {
         var change = discarding.toBuilder()
                 .clearDroppedFields()
                 .clearDropsAllFields()
+                .clearPrevious()
                 .clearStaleExpiryMillis();
         if (discarding.getKind() == Change.Kind.SET) {
-            overwritten(change).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
+            overwritten(change).ifPresent(old -> dropFields(old, replaceExpiry(old, addPrevious(old, change))));
         } else {
-            keys.storedRow(change.getKey())
-                    .ifPresent(old -> dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
+            keys.storedRow(change.getKey()).ifPresent(old -> remove(old, change));
         }
         return change.build();
     }

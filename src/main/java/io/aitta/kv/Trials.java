@@ -27,12 +27,11 @@ import org.jspecify.annotations.Nullable;
  * disk. The trial of a write gets as far as the write would, if it is given the effort and the memory.
  *
  * @param applied the state of the replica
- * @param announcesExpired see {@link EvaluatorSettings#announcesExpired}
  * @param nowMillis the current time in Unix milliseconds, which decides whether keys have expired
  * @param nanos a monotonic clock
  */
 public record Trials(
-        CommandTable commands, ApplyStateRecord applied, boolean announcesExpired, long nowMillis, LongSupplier nanos) {
+        CommandTable commands, ApplyStateRecord applied, EventOptions events, long nowMillis, LongSupplier nanos) {
     private static final long COMMAND_NANOS = 1_000_000_000;
 
     /**
@@ -126,7 +125,7 @@ public record Trials(
     private void write(Operation operation, RowReader rows, TimeLimit limit, WorkMemory memory) throws Rejected {
         try (var claim = memory.claim()) {
             var metered = MeteredRows.ofEntry(rows, SlotRanges.of(applied), limit, claim, false, Optional.empty());
-            write(operation, commands, WriteView.ofTrial(metered, applied, new LogClock(nowMillis), announcesExpired));
+            write(operation, commands, WriteView.ofTrial(metered, applied, new LogClock(nowMillis), events));
         }
     }
 
@@ -143,7 +142,7 @@ public record Trials(
                 .setRevision(revision)
                 .setMayHoldCollections(true)
                 .build();
-        attempt(() -> write(operation, commands, WriteView.ofTrial(rows, state, clock.copy(), false)));
+        attempt(() -> write(operation, commands, WriteView.ofTrial(rows, state, clock.copy(), EventOptions.NONE)));
     }
 
     private static void write(Operation operation, CommandTable commands, WriteView keys) throws Rejected {

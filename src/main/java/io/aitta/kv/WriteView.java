@@ -92,7 +92,7 @@ final class WriteView extends KeySpace {
             LogTail before,
             LogClock clock,
             RemovalHistory.OfPartition history,
-            boolean announcesExpired,
+            EventOptions events,
             ToIntFunction<Publication> subscribers,
             boolean isTrial,
             @Nullable Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
@@ -103,7 +103,7 @@ final class WriteView extends KeySpace {
         this.lockedPartitions = lockedPartitions;
         writes = new WriteSet(before, history);
         mayHoldCollections = before.mayHoldCollections();
-        oldValues = new OldValues(this, announcesExpired);
+        oldValues = new OldValues(this, events);
     }
 
     /**
@@ -116,9 +116,9 @@ final class WriteView extends KeySpace {
             LogTail before,
             LogClock clock,
             RemovalHistory.OfPartition history,
-            boolean announcesExpired,
+            EventOptions events,
             ToIntFunction<Publication> subscribers) {
-        return new WriteView(rows, before, clock, history, announcesExpired, subscribers, false, null);
+        return new WriteView(rows, before, clock, history, events, subscribers, false, null);
     }
 
     /** The view for the turn of a coordinator, which keeps no history of removals. */
@@ -129,17 +129,17 @@ final class WriteView extends KeySpace {
             EvaluatorSettings settings,
             Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
         var history = new RemovalHistory(0).begin(0);
-        boolean announcesExpired = settings.announcesExpired().getAsBoolean();
+        var events = settings.events().get();
         return new WriteView(
-                rows, before, clock, history, announcesExpired, settings.subscribers(), false, lockedPartitions);
+                rows, before, clock, history, events, settings.subscribers(), false, lockedPartitions);
     }
 
     /** The view for a {@link Trial}, which shares no state with the primary's evaluator. */
-    static WriteView ofTrial(MeteredRows rows, ApplyStateRecord applied, LogClock clock, boolean announcesExpired) {
+    static WriteView ofTrial(MeteredRows rows, ApplyStateRecord applied, LogClock clock, EventOptions events) {
         var before = new LogTail(
                 rows.slots(), 0, ApplyStates.revisionOf(applied), applied.getMayHoldCollections(), Optional.empty());
         var history = new RemovalHistory(0).begin(0);
-        return new WriteView(rows, before, clock, history, announcesExpired, message -> 0, true, null);
+        return new WriteView(rows, before, clock, history, events, message -> 0, true, null);
     }
 
     // ---- the bounds of an operation ----------------------------------------------------------------------------
@@ -398,7 +398,7 @@ final class WriteView extends KeySpace {
     }
 
     private void delete(StoredValue old, Change.Builder change) {
-        add(oldValues.dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
+        add(oldValues.remove(old, change));
         writes.removed(Removal.ofKey(change.getKey(), old.getVersion()));
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import io.aitta.topology.TableInfo;
+import io.aitta.kv.EventOptions;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Throwables;
@@ -175,7 +177,14 @@ final class Node implements AutoCloseable {
     private static ClusterFacts factsOf(Topology topology, ClusterFacts before) {
         long lastBackupMillis =
                 topology.lastBackup().map(backup -> backup.getStartedMillis()).orElse(before.lastBackupMillis());
-        return new ClusterFacts(KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis);
+        var announcing = KeyspaceEvents.tablesAnnouncingExpired(topology);
+        var events = topology.tables().stream()
+                .collect(Collectors.toMap(
+                        TableInfo::name,
+                        table -> new EventOptions(
+                                announcing.contains(table.name()),
+                                table.message().getOptions().getPreviousValues())));
+        return new ClusterFacts(events, lastBackupMillis);
     }
 
     private static void logAddresses(NodeBase base, ClusterLink link, Ports ports) {

@@ -28,7 +28,7 @@ public final class EvaluatorBuilder {
     private RemovalHistory removals = new RemovalHistory(Long.MAX_VALUE);
     private Deferral deferral = Deferral.NEVER;
     private ToIntFunction<Publication> subscribers = message -> 0;
-    private BooleanSupplier announcesExpired = () -> false;
+    private Supplier<EventOptions> events = () -> EventOptions.NONE;
 
     public EvaluatorBuilder(RowReader store, ApplyStateRecord applied) {
         this.store = store;
@@ -85,8 +85,8 @@ public final class EvaluatorBuilder {
         return this;
     }
 
-    public EvaluatorBuilder announcingExpired(BooleanSupplier announces) {
-        announcesExpired = announces;
+    public EvaluatorBuilder withEvents(Supplier<EventOptions> options) {
+        events = options;
         return this;
     }
 
@@ -112,6 +112,6 @@ public final class EvaluatorBuilder {
                 removals,
                 deferral,
                 subscribers,
-                announcesExpired);
+                events);
     }
 }

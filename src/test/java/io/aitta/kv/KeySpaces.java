@@ -19,7 +19,7 @@ public final class KeySpaces {
         var rows = MeteredRows.ofEntry(state, SlotRange.ALL, limit, new WorkMemory(0).claim(), false, Optional.empty());
         var before = new LogTail(SlotRange.ALL, 0, state.revision, true, Optional.empty());
         var history = new RemovalHistory(0).begin(state.revision);
-        var keys = WriteView.ofEntry(rows, before, new LogClock(1), history, false, message -> 0);
+        var keys = WriteView.ofEntry(rows, before, new LogClock(1), history, EventOptions.NONE, message -> 0);
         keys.begin(SizeLimits.DEFAULT_REQUEST);
         return keys;
     }

@@ -75,8 +75,10 @@ public final class MemoryState implements RowReader {
     /** The time limit of writes, which scripts measure in real time. */
     long limitNanos = TimeLimit.DEFAULT_NANOS;
 
-    /** See {@link EvaluatorSettings#announcesExpired}. */
+    /** See {@link EventOptions}. */
     boolean announcesExpired;
+
+    boolean hasPreviousValues;
 
     private long nanos;
 
@@ -110,7 +112,7 @@ public final class MemoryState implements RowReader {
             evaluator = new EvaluatorBuilder(this, applied.build())
                     .timedBy(new TimeLimit(limitNanos, this::nanos))
                     .withSessionLimits(limits)
-                    .announcingExpired(() -> announcesExpired)
+                    .withEvents(() -> new EventOptions(announcesExpired, hasPreviousValues))
                     .build();
         }
         evaluator.rejectGrowth(diskFull);

@@ -1,5 +1,6 @@
 package io.aitta.api.grpc;
 
+import io.aitta.api.watch.Listings;
 import io.aitta.api.scan.SnapshotService;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
@@ -348,7 +349,7 @@ record KvService(
 
     @Override
     public Source<WatchResponse, NotUsed> watch(WatchRequest request) {
-        return watches.watch(request, call);
+        return Listings.lists(request) ? new Listings(snapshots, scans, watches).watch(request, call) : watches.watch(request, call);
     }
 
     @Override

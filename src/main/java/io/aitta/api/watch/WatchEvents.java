@@ -51,17 +51,20 @@ final class WatchEvents {
         long bytes = 0;
         for (var entry : entries) {
             var writes = entry.changes().getAppliedWrites();
+            var changes = entry.changes().getChangesList();
             int position = 0;
-            for (var change : entry.changes().getChangesList()) {
+            for (var change : changes) {
                 int inTurn = position++ - writes.getFirstChange();
                 if (change.getIsSuperseded() || form.isForWatch() && isOfLease(change)) {
                     continue;
                 }
                 var event = event(partition, entry.index(), entry.changes(), change, form, collections);
-                if (!form.isForWatch() && inTurn >= 0 && inTurn < writes.getChanges()) {
-                    event = event.toBuilder().setTurn(turnOf(writes)).build();
+                if (form.isForWatch()) {
+                    event.setContinues(isContinued(change, changes.subList(position, changes.size())));
+                } else if (inTurn >= 0 && inTurn < writes.getChanges()) {
+                    event.setTurn(turnOf(writes));
                 }
-                for (var part : form == Form.ELEMENTS_IN_PARTS ? partsOf(event) : List.of(event)) {
+                for (var part : form == Form.ELEMENTS_IN_PARTS ? partsOf(event.build()) : List.of(event.build())) {
                     long size = part.getSerializedSize();
                     if (bytes > 0 && bytes + size > RESPONSE_BYTES) {
                         responses.add(response.build());
@@ -79,6 +82,16 @@ final class WatchEvents {
 
     private static boolean isOfLease(Change change) {
         return change.getKind() != Change.Kind.RANGE_DELETED && LeaseKeys.contains(change.getKey());
+    }
+
+    /** Whether the next event of the entry has the same version. */
+    private static boolean isContinued(Change change, List<Change> later) {
+        for (var next : later) {
+            if (!next.getIsSuperseded() && !isOfLease(next)) {
+                return next.getVersion() == change.getVersion();
+            }
+        }
+        return false;
     }
 
     /** Spreads the fields of a large event over events that each fill a response. */
@@ -112,7 +125,7 @@ final class WatchEvents {
                 .build();
     }
 
-    private static Event event(
+    private static Event.Builder event(
             int partition, long index, StoredChanges entry, Change change, Form form, CollectionCodec collections) {
         var event = Event.newBuilder()
                 .setKind(kind(change.getKind()))
@@ -129,8 +142,11 @@ final class WatchEvents {
         if (change.getExpiresAtMillis() != 0) {
             event.setExpiresAtMillis(change.getExpiresAtMillis());
         }
+        if (change.hasPrevious() && form.isForWatch()) {
+            event.setPrevious(change.getPrevious());
+        }
         if (change.getKind() != Change.Kind.FIELDS_CHANGED) {
-            return event.build();
+            return event;
         }
         event.setType(change.getType());
         if (form == Form.STORED_ROWS) {
@@ -138,18 +154,16 @@ final class WatchEvents {
             // different times, so it would miss the rows of a collection that is unpacked in between.
             return event.addAllDeletedRanges(change.getDeletedRangesList())
                     .addAllFields(change.getUnpackedFieldsList())
-                    .addAllFields(change.getFieldsList())
-                    .build();
+                    .addAllFields(change.getFieldsList());
         }
         event.setCommand(KeyspaceEvent.of(change) == KeyspaceEvent.SILENT ? "" : change.getEvent());
         if (form == Form.WRITTEN_ROWS) {
             return event.addAllDeletedRanges(change.getDeletedRangesList())
-                    .addAllFields(change.getFieldsList())
-                    .build();
+                    .addAllFields(change.getFieldsList());
         }
         event.clearValue();
         if (change.getType() != ValueType.VALUE_TYPE_STRING) {
-            return event.addAllFields(collections.changedElements(change)).build();
+            return event.addAllFields(collections.changedElements(change));
         }
         for (var chunk : change.getFieldsList()) {
             event.addPatchesBuilder()
@@ -157,8 +171,7 @@ final class WatchEvents {
                     .setData(chunk.getValue());
         }
         return event.setKind(Event.Kind.KIND_PATCHED)
-                .setLength(Chunks.lengthIn(change.getValue()))
-                .build();
+                .setLength(Chunks.lengthIn(change.getValue()));
     }
 
     private static Event.Kind kind(Change.Kind kind) {

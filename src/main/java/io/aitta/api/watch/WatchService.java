@@ -1,5 +1,6 @@
 package io.aitta.api.watch;
 
+import com.google.protobuf.ByteString;
 import io.aitta.api.WatchPosition;
 import io.aitta.api.WatchToken;
 import io.aitta.api.ApiException;
@@ -33,13 +34,19 @@ public record WatchService(
     record Watched(
             TableRoutes table, SlotRange slots, KeySpan span, Optional<WatchToken> from, WatchEvents.Form form) {}
 
+    /** Returns the request's key or prefix. */
+    ByteString check(WatchRequest request) {
+        var name = request.hasKey() ? request.getKey() : request.getPrefix();
+        if (request.hasKey() || !name.isEmpty()) {
+            checks.key(name, request.hasKey() ? "key" : "prefix");
+        }
+        return name;
+    }
+
     public Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
         var table = routing.now().table(request.getTable());
+        var name = check(request);
         boolean isKey = request.hasKey();
-        var name = isKey ? request.getKey() : request.getPrefix();
-        if (isKey || !name.isEmpty()) {
-            checks.key(name, isKey ? "key" : "prefix");
-        }
         boolean isInOne = isKey || KeyHash.tagOf(name.toByteArray()).isPresent();
         var slots = isInOne ? SlotRange.ofKey(name.toByteArray()) : SlotRange.ALL;
         var span = isKey ? KeySpan.ofKey(name) : KeySpan.ofPrefix(name);

@@ -63,10 +63,13 @@ public record KeySpan(ByteString from, ByteString to) {
     }
 
     /**
-     * The hash slots that the keys of this span can have: a single slot if all keys share a prefix that contains a
-     * complete hash tag, and otherwise all slots.
+     * The hash slots that the keys of this span can have: a single slot if the span is one key, or if all keys share a prefix
+     * that contains a complete hash tag, and otherwise all slots.
      */
     public SlotRange slots() {
+        if (to.size() == from.size() + 1 && equals(ofKey(from))) {
+            return SlotRange.ofKey(from.toByteArray());
+        }
         String text = from.toString(StandardCharsets.ISO_8859_1);
         var upToTag = from.substring(0, text.indexOf('}', text.indexOf('{')) + 1);
         if (KeyHash.tagOf(upToTag.toByteArray()).isEmpty() || !equals(intersection(ofPrefix(upToTag)))) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.EventOptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -381,12 +382,11 @@ public final class LocalReplica implements SnapshotSource {
      * current apply state and time.
      */
     Trials trials() {
-        return new Trials(commands, store.applyState(), announcesExpired(), nowMillis(), this::nowNanos);
+        return new Trials(commands, store.applyState(), eventOptions(), nowMillis(), this::nowNanos);
     }
 
-    /** Whether the table publishes the keyspace event {@code expired}. */
-    boolean announcesExpired() {
-        return cluster.get().tablesAnnouncingExpired().contains(id.table());
+    EventOptions eventOptions() {
+        return cluster.get().events().getOrDefault(id.table(), EventOptions.NONE);
     }
 
     /** This replica, for {@link ColdReads#prefetch}. */

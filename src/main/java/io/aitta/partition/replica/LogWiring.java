@@ -81,7 +81,7 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
                 resources.removals(),
                 coldWrites,
                 message -> publications.subscribersOf(local.id().table(), message),
-                local::announcesExpired);
+                local::eventOptions);
         return new ProposerContext(local, limits, metrics().transactions(), coldWrites, settings, inbox);
     }
 

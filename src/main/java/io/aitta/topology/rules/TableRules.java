@@ -124,7 +124,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it needs a table of one partition that splits only on command, because a split drops the index");
-        checkOptions(create.getOptions());
+        checkOptions(topology, create.getOptions());
         int replicas = create.hasReplicas() ? create.getReplicas() : now.defaultReplicas();
         var table = new TableInfo(name, topology.epoch().next(), partitions, replicas)
                 .withOptions(create.getOptions())
@@ -175,7 +175,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options",
                 "nothing to alter; give sharded, manual_splits, default_time_to_live_millis, default_read_consistency,"
-                        + " redis_mode, pipeline_order or max_value_bytes");
+                        + " redis_mode, pipeline_order, previous_values or max_value_bytes");
         if (alter.getManualSplits()) {
             Validation.rejectField(
                     alter.getSharded(), ErrorReason.BAD_OPTION, "manual_splits", "it is the opposite of sharded");
@@ -185,7 +185,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it is fixed when a table is created; export the keys into a new table");
-        checkOptions(alter.getOptions());
+        checkOptions(topology, alter.getOptions());
         TableInfo table = Validation.table(topology, alter.getName());
         TableInfo altered = table.withOptions(alter.getOptions());
         var next = topology.toBuilder();
@@ -206,7 +206,10 @@ final class TableRules {
      * Validates table options. The upper limit of {@code max_value_bytes} is a node setting, so it is not checked here,
      * but by the node that receives the request.
      */
-    private static void checkOptions(TableOptions options) {
+    private static void checkOptions(Topology topology, TableOptions options) {
+        if (options.getPreviousValues()) {
+            Validation.requireFeature(topology, Feature.PREVIOUS_VALUES, "options.previous_values");
+        }
         if (options.hasPipelineOrder()) {
             Validation.rejectField(
                     options.getPipelineOrder() == PipelineOrder.UNRECOGNIZED || options.getPipelineOrderValue() == 0,

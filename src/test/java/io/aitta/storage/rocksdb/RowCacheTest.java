@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.EventOptions;
 import static io.aitta.storage.rocksdb.Writes.apply;
 import static io.aitta.storage.rocksdb.Writes.read;
 import static io.aitta.storage.rocksdb.Writes.set;
@@ -441,7 +442,7 @@ class RowCacheTest {
                             .boxed()
                             .toList());
         };
-        Runnable trial = () -> new Trials(DataCommands.TABLE, replica.applyState(), false, 1, System::nanoTime)
+        Runnable trial = () -> new Trials(DataCommands.TABLE, replica.applyState(), EventOptions.NONE, 1, System::nanoTime)
                 .ofReads(gets)
                 .forEach(each -> each.run(replica.rows(), 1));
         var isDone = new AtomicBoolean();

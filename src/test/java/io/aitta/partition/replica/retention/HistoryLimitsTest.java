@@ -56,7 +56,7 @@ class HistoryLimitsTest extends LiveGroup {
 
     @Test
     void theHistoryIsTrimmedAtOnceOnLowDiskSpaceEvenIfABackupNeedsIt() {
-        cluster = new ClusterFacts(Set.of(), 1);
+        cluster = new ClusterFacts(Map.of(), 1);
         budgetBytes = 14 * MIB;
         assertThat(retention.mustShrink()).isFalse();
         checkpoint();

@@ -35,6 +35,8 @@ class CompletenessTest extends SingleNodeFixture {
                     write(table);
                     read(table.withConsistency(Consistency.eventual(HOUR)));
                     table.withConsistency(Consistency.SESSION).get(KEY).await();
+                    useRangesAndSnapshots(table);
+                    useLeases(table);
                     table.flush().await();
                     if (!pipelining) {
                         watchAndLock(table);
@@ -85,8 +87,31 @@ class CompletenessTest extends SingleNodeFixture {
         table.scan(range, options).forEachRemaining(entry -> {});
     }
 
+    private static void useRangesAndSnapshots(AittaTable table) {
+        var range = KeyRange.ofTag("t");
+        var last = ScanOptions.DEFAULT.reverse().keysOnly().limit(1);
+        try (var snapshot = table.snapshot(range, HOUR)) {
+            snapshot.countExactly(range).await();
+        }
+        table.transact(tx -> tx.scan(range, last).next());
+        var transaction = Transaction.builder()
+                .whenEmpty(range)
+                .then(Operation.scan(range, last), Operation.count(range), Operation.deleteRange(range));
+        table.transaction(transaction.build()).await();
+    }
+
+    private static void useLeases(AittaTable table) {
+        try (var lease = table.lease(HOUR)) {
+            var attached = SetOptions.DEFAULT.attachedTo(lease);
+            table.set(KEY, ONE, attached).await();
+            table.multiSet(List.of(Map.entry(KEY, ONE)), attached).await();
+            table.transaction(Transaction.of(Operation.set(KEY, ONE, attached))).await();
+            table.keepAlive(lease.id()).await();
+        }
+    }
+
     private static void watchAndLock(AittaTable table) throws InterruptedException {
-        try (var feed = table.watch(WatchTarget.table())) {
+        try (var feed = table.watch(WatchTarget.table().withListing())) {
             feed.standing().toCompletableFuture().join();
             try (var resumed = table.watch(WatchTarget.key(KEY), feed.token())) {
                 resumed.standing().toCompletableFuture().join();

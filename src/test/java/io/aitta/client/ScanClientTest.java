@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ScanRequest;
 import io.grpc.Status;
 import java.util.ArrayList;
@@ -60,6 +62,52 @@ class ScanClientTest extends SingleNodeFixture {
         assertThat(keys(KeyRange.all(), ScanOptions.DEFAULT.limit(17).pageSize(5)))
                 .hasSize(17);
         assertThat(scans()).extracting(ScanRequest::getLimit).containsExactly(5L, 5L, 5L, 2L);
+    }
+
+    @Test
+    void onlyTheLastPageEndsAtItsLimitAndOnlyIfAllNodesKnowThat() {
+        put("k", 12);
+        var options = ScanOptions.DEFAULT.limit(7).pageSize(5);
+        Await.until("the client knows the topology", () -> table.scope.calls().clusterVersion() > 0);
+        keys(KeyRange.all(), options);
+        assertThat(table.scanPage(KeyRange.all(), options.limit(5), ByteString.EMPTY)
+                        .await()
+                        .isLast())
+                .isFalse();
+        assertThat(scans()).extracting(ScanRequest::getEndsAtLimit).containsExactly(false, true, false);
+
+        var topology = client.admin().getTopology(GetTopologyRequest.getDefaultInstance());
+        table.scope
+                .calls()
+                .learn(topology.toBuilder()
+                        .setEpoch(Long.MAX_VALUE)
+                        .setClusterVersion(6)
+                        .build());
+        assertThat(keys(KeyRange.all(), options.limit(1))).hasSize(1);
+        assertThat(scans().getLast().getEndsAtLimit()).isFalse();
+    }
+
+    @Test
+    void aTransactionChecksReadsAndDeletesRanges() {
+        put("k", 3);
+        var range = KeyRange.ofPrefix("k");
+        var page = table.scanPage(range, ScanOptions.DEFAULT.withCondition(), ByteString.EMPTY)
+                .await();
+        var transaction = Transaction.builder()
+                .when(page.unchanged().orElseThrow())
+                .whenNotEmpty(range)
+                .whenEmpty(KeyRange.ofPrefix("other"))
+                .then(Operation.scan(range, ScanOptions.DEFAULT.reverse().limit(2)), Operation.deleteRange(range))
+                .otherwise(Operation.count(range))
+                .build();
+        var scanned = table.transaction(transaction).await().scanned(0);
+        assertThat(scanned.entries()).isEqualTo(page.entries().reversed().subList(0, 2));
+        assertThat(scanned.hasMore()).isTrue();
+        put("k", 1);
+        assertThat(table.transaction(transaction).await().counted(0)).isOne();
+        assertThatThrownBy(() -> Operation.scan(range, PAGES_OF_TEN)).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> Operation.set("a", "1", SetOptions.DEFAULT.onlyIf(Condition.absent())))
+                .isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test

@@ -23,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -58,6 +59,7 @@ class ReferenceExamplesIT {
     private static final Path CASES = Path.of("src", "test", "resources", "reference");
     private static final Pattern SERVED =
             Pattern.compile("aitta_request_duration_seconds_count\\{operation=\"(\\w+)\".*} [1-9]");
+    private static final Pattern ASSIGNMENT = Pattern.compile("([A-Z]+)=\\$\\((.*)\\)");
     /** The methods of Kv that the command line needs no example for: other commands or the client library use them. */
     private static final Set<String> INDIRECT = Set.of("SetFields", "GetTime");
 
@@ -71,6 +73,9 @@ class ReferenceExamplesIT {
     private final Stage stage = new Stage();
 
     private final SoftAssertions softly = new SoftAssertions();
+    /** The shell variables that the examples of the command line have set. */
+    private final Map<String, String> variables = new HashMap<>();
+
     private Cluster cluster;
 
     private record Result(int status, String output, String errors) {}
@@ -212,7 +217,17 @@ class ReferenceExamplesIT {
     }
 
     /** Runs a command of {@code aitta} in this JVM, which is much faster than starting one. */
-    private Result aitta(String command, ClusterNode node) {
+    private Result aitta(String line, ClusterNode node) {
+        var assignment = ASSIGNMENT.matcher(line);
+        if (assignment.matches()) {
+            Result result = aitta(assignment.group(2), node);
+            variables.put(assignment.group(1), result.output().strip());
+            return new Result(result.status(), "", result.errors());
+        }
+        String command = line;
+        for (var variable : variables.entrySet()) {
+            command = command.replace("$" + variable.getKey(), variable.getValue());
+        }
         assertThat(command).startsWith("aitta ");
         var shell = node != protectedNode
                 ? new Shell(cluster.endpoints())

@@ -58,6 +58,32 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
+    void rangesAreCheckedReadAndDeleted() {
+        shell.runLine("mset d/1 a d/2 b e c");
+        String unchanged = shell.runLine("-o json scan --prefix d/ --page --with-condition")
+                .out()
+                .replaceAll("(?s).*\"unchanged\":\"(.*)\".*", "$1");
+        var script = shell.withInput("""
+                if unchanged %s
+                if nonempty --from e
+                if empty --tag t
+                then scan --prefix d/ --reverse --limit 1
+                then count
+                then delrange --prefix d/
+                else scan --keys-only
+                """.formatted(unchanged));
+        script.runLine("txn -").prints("OK\nscan\t1\tmore\nd/2\tb\ncount\t3\ndelrange\tOK\n");
+        script.runLine("txn -").prints(1, "ELSE\nscan\t1\ne\n");
+        var json = shell.withInput("""
+                {"if":[{"range":{"prefix":"d/"},"empty":true}],
+                 "then":[{"op":"scan","range":{"from":"-"},"keys_only":true,"limit":5},{"op":"count","range":{}}]}
+                """).runLine("-o json txn -");
+        assertThat(json.out().replaceAll(",\"version\":\"?\\d+\"?", "").replace('"', '\''))
+                .isEqualTo("{'succeeded':true,'results':[{'op':'scan','has_more':false,'entries':[{'key':'e'}]},"
+                        + "{'op':'count','keys':1}]}\n");
+    }
+
+    @Test
     void aFailedConditionRunsTheElseOperationsAndExitsWith1() {
         restartVersions();
         shell.run("set", "{a}v", "5");

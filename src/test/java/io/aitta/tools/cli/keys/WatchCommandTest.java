@@ -35,6 +35,24 @@ class WatchCommandTest extends SingleNodeFixture {
     }
 
     @Test
+    void aListingComesFirstAndChangesHavePreviousValues() {
+        shell.runLine("table create t --previous-values on");
+        assertThat(shell.runLine("table list").out()).contains("t keeps previous values");
+        shell.runLine("-t t set a 1");
+        var listing = shell.runLine("-t t watch --list --limit 2");
+        assertThat(listing.out()).matches("listed\ta\t\\d+\t1\nend_of_listing\n");
+        assertThat(shell.runLine("-t t -o json watch --list --limit 2").out())
+                .matches(
+                        "\\{.kind.:.listed.,.key.:.a.,.value.:.1.,.*type.:.string.,.token.*\n\\{.kind.:.end_of_listing.,.token.*\n");
+        shell.runLine("-t t txn --then 'set a 2' --then 'set b 3'");
+        String resume = "watch --limit 1 --from-token " + listing.err().strip().replaceAll(".* ", "");
+        assertThat(shell.runLine("-t t " + resume + " --previous").out()).matches("set\ta\t\\d+\t2\nprevious: 1\n");
+        var change = shell.runLine("-t t -o json " + resume).json();
+        assertThat(change.get("previous").get("value").textValue()).isEqualTo("1");
+        assertThat(change.get("continues").booleanValue()).isTrue();
+    }
+
+    @Test
     void inJsonEachLineHasItsToken() throws Exception {
         var result = watch("-o", "json", "watch", "--prefix", "user:", "--limit", "1");
         assertThat(result.out())

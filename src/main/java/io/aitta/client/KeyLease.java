@@ -27,7 +27,7 @@ public final class KeyLease implements AutoCloseable {
         renewals = Renewals.start(scope, new Holdings.Granted(scope.table(), id), leaseMillis, sentNanos);
     }
 
-    /** The id with which any client can {@linkplain SetOptions#attachedTo(String) attach} keys of the lease's table. */
+    /** The id with which any client of the same user can {@linkplain SetOptions#attachedTo(String) attach} keys of this table. */
     public String id() {
         return id;
     }

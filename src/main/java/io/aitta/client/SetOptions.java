@@ -30,7 +30,10 @@ public final class SetOptions {
         return new SetOptions(request().setTimeToLiveMillis(0));
     }
 
-    /** Attaches the key to a lease. The write is rejected with LEASE_NOT_FOUND if the lease has ended. */
+    /**
+     * Attaches the key to a lease, until a write without this option replaces the value. The write is rejected with
+     * LEASE_NOT_FOUND if the lease has ended, and with LEASE_LIMIT beyond 20,000 keys or 16 MiB.
+     */
     public SetOptions attachedTo(KeyLease lease) {
         return attachedTo(lease.id());
     }

@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * long left = result.succeeded() ? result.incremented(1).value() : 0;
  * }</pre>
  *
- * <p>The ranges that it checks, scans or counts may have 100,000 keys in total. To compute writes from reads, use
+ * <p>The ranges that it checks, scans or counts may have 100,000 keys in total. At most 256 ranges may be wider than
+ * one hash tag, and such a range pauses all partitions for the transaction. To compute writes from reads, use
  * {@link AittaTable#transact}.
  */
 public final class Transaction {

@@ -21,6 +21,8 @@ import picocli.CommandLine;
 class BadInputTest {
     /** Commands that do nothing by themselves. */
     private static final Set<String> HEADINGS = Set.of(
+            "lease",
+            "snapshot",
             "table",
             "node",
             "partition",

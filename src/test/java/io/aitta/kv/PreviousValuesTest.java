@@ -17,10 +17,10 @@ class PreviousValuesTest {
     }
 
     @Test
-    void aChunkedStringIsLoggedWholeAndAHugeOneIsOmitted() {
+    void aChunkedStringIsLoggedWholeUnlessItIsTooLargeForTheRequest() {
         String chunked = "c".repeat(100_000);
         run(1, Commands.command("set", "k", chunked));
-        var replaced = run(1, Commands.command("set", "k", "h".repeat((1 << 20) + 1)));
+        var replaced = run(1, Commands.command("set", "k", "h".repeat(Commands.MAX_BYTES / 3)));
         var deleted = run(1, Commands.command("del", "k"));
 
         assertThat(replaced.getPrevious().getValue().toStringUtf8()).isEqualTo(chunked);

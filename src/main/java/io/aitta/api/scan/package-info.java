@@ -12,6 +12,8 @@
  * of it. A Redis cursor is too small to hold a key, so it names the node that remembers the position
  * ({@code ScanCursors}).
  *
+ * <p>{@code SnapshotService} takes snapshots of a whole table. A scan at one keeps nothing else, and any replica may serve its pages.
+ *
  * <p>An exact count is a scan whose pages hold sums instead of keys ({@code ExactCount}). Keys with the same hash tag
  * share a bucket but are not adjacent, so they are counted in that way, and removed one by one ({@code TaggedKeys}).
  */

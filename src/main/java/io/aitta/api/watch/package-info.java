@@ -13,7 +13,8 @@
  * and moves. If a node reaches no such replica for 10 s, it fails its watches, and clients resume at another node.
  *
  * <p>A token has a partition and a log index for each range of slots ({@code WatchPosition}). A watch learns of a split
- * from the parent's log, and follows the child from that index; so do backups.
+ * from the parent's log, and follows the child from that index; so do backups. A snapshot has such positions too, so
+ * {@code Listings} can scan at it and then watch from it.
  *
  * <p>Every 5 s, a watch reads from the tails how far the logs have nothing for it, and sends that as its token. This
  * takes no message to a tail or a replica.

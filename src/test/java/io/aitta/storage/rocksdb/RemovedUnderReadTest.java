@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -79,6 +80,26 @@ class RemovedUnderReadTest {
         });
         assertThat(found).isEqualTo("[7]");
         assertThat(corruption.isFound()).isFalse();
+    }
+
+    @Test
+    void aPinnedStateKeepsTheFilesOfItsRowsUntilItIsClosed() {
+        var get = GetOperation.newBuilder()
+                .setRedis(Commands.request(Commands.command("json.get", "doc3", "$.n")))
+                .build();
+        try (var pinned = replica.pin()) {
+            store.drop(PARTITION);
+            var outcomes = pinned.get(List.of(get), DataCommands.TABLE, 1);
+            assertThat(outcomes.get(0).getRedis().getText().toStringUtf8()).isEqualTo("[0]");
+            assertThat(fileBytes()).isGreaterThan(500_000);
+        }
+        Await.until("the space is reclaimed", Duration.ofSeconds(60), () -> fileBytes() < 100_000);
+    }
+
+    private long fileBytes() {
+        return store.engine().db().getLiveFilesMetaData().stream()
+                .mapToLong(file -> file.size())
+                .sum();
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.aitta.api;
 
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
+import io.aitta.common.ByteText;
 import java.util.Locale;
 
 /** Formats binary keys for display, as {@code OutsideText} does for text: limited in length, and free of control characters. */
@@ -11,23 +12,14 @@ public final class TextSanitizer {
 
     private TextSanitizer() {}
 
-    /** Formats a key, escaping quotes, backslashes and everything but printable ASCII as {@code \xHH}. */
+    /** Formats a key in the notation {@link ByteText#CELL}. */
     public static String escaped(ByteString key) {
         return escaped(key, BYTES_SHOWN);
     }
 
     /** Like {@link #escaped(ByteString)}, with another limit. */
     public static String escaped(ByteString key, int bytesShown) {
-        var shown = new StringBuilder();
-        for (int i = 0; i < Math.min(key.size(), bytesShown); i++) {
-            int value = key.byteAt(i) & 0xff;
-            if (value < ' ' || value > '~' || value == '\'' || value == '\\') {
-                shown.append(String.format(Locale.ROOT, "\\x%02x", value));
-            } else {
-                shown.append((char) value);
-            }
-        }
-        return key.size() > bytesShown ? shown.append("...").toString() : shown.toString();
+        return ByteText.CELL.write(key, bytesShown) + (key.size() > bytesShown ? "..." : "");
     }
 
     /** Like {@link #escaped}, but a shortened key ends with a hash, because long keys often differ only in their end. */

@@ -236,13 +236,17 @@ class RequestLogTest {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(120));
             return CompletableFuture.completedFuture(new WriteReply.Done(done.toByteArray(), 7, stages));
         };
-        kv("x-request-id", "slow-1").set(set("k\n" + "x".repeat(100), VALUE).build());
+        kv("x-request-id", "slow-1")
+                .set(set("k\n'ä👩\u200d💻" + "x".repeat(100), VALUE).build());
         assertThat(open.metrics.slowLog().newest(any -> true, 10)).hasSize(1);
         SlowRequest slow = open.metrics.slowLog().newest(any -> true, 10).get(0).request();
         assertThat(slow.operation()).isEqualTo("set");
         assertThat(slow.table()).isEqualTo("default");
         assertThat(slow.partition()).isBetween(0, 15);
-        assertThat(slow.key()).startsWith("k\\x0axxx").hasSizeLessThan(60).endsWith("...");
+        assertThat(slow.key())
+                .startsWith("k\\x0a\\x27ä👩\u200d💻xxx")
+                .hasSizeLessThan(60)
+                .endsWith("...");
         assertThat(slow.nanos()).isGreaterThan(TimeUnit.MILLISECONDS.toNanos(100));
         assertThat(slow.outcome()).isEqualTo("ok");
         assertThat(slow.stages()).isEqualTo(stages);

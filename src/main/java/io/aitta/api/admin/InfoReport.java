@@ -86,6 +86,9 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
                 .flatMap(partition -> partition.getReplicasList().stream())
                 .filter(replica -> replica.getNode().equals(node.getId()))
                 .toList();
+        if (node.hasMaintenance()) {
+            status.setMaintenance(node.getMaintenance());
+        }
         return status.setNode(node.getId())
                 .setState(node.getState())
                 .setRelease(node.getRelease())

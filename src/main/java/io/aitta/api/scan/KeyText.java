@@ -2,15 +2,13 @@ package io.aitta.api.scan;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.common.ByteText;
 import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
-/**
- * Converts bytes to displayable text and back. Printable text stays as it is, except that a backslash becomes
- * {@code \\}. If the bytes are not printable text, each of them becomes {@code \xHH}.
- */
+/** Converts the keys and values of the key browser to text and back, in the notation {@link ByteText#FIELD}. */
 public final class KeyText {
     private KeyText() {}
 
@@ -20,34 +18,7 @@ public final class KeyText {
      * @param maxBytes input beyond this length is left out
      */
     public static String write(ByteString bytes, int maxBytes) {
-        ByteString shown = bytes.size() <= maxBytes ? bytes : wholeCharacters(bytes, maxBytes);
-        if (shown.isValidUtf8()) {
-            String text = shown.toStringUtf8();
-            if (text.codePoints().noneMatch(KeyText::isUnprintable)) {
-                return text.replace("\\", "\\\\");
-            }
-        }
-        var escaped = new StringBuilder();
-        for (byte each : bytes.substring(0, Math.min(bytes.size(), maxBytes))) {
-            escaped.append("\\x").append(HexFormat.of().toHexDigits(each));
-        }
-        return escaped.toString();
-    }
-
-    /** Truncates bytes to a limit, at a character boundary if they are text. */
-    private static ByteString wholeCharacters(ByteString bytes, int maxBytes) {
-        int end = maxBytes;
-        while (end > maxBytes - 3 && end > 0 && (bytes.byteAt(end) & 0xc0) == 0x80) {
-            end--;
-        }
-        return bytes.substring(0, end);
-    }
-
-    private static boolean isUnprintable(int point) {
-        return Character.isISOControl(point)
-                || Character.getType(point) == Character.FORMAT
-                || Character.getType(point) == Character.UNASSIGNED
-                || Character.getType(point) == Character.SURROGATE;
+        return ByteText.FIELD.write(bytes, maxBytes);
     }
 
     /**

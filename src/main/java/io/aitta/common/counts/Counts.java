@@ -119,7 +119,11 @@ public final class Counts {
 
     /** Whether the node is down or unreachable, with or without maintenance. */
     public static boolean isAbsent(Node node) {
-        return node.getState() == NodeState.NODE_STATE_DOWN || node.getState() == NodeState.NODE_STATE_UNREACHABLE;
+        return isAbsent(node.getState());
+    }
+
+    public static boolean isAbsent(NodeState state) {
+        return state == NodeState.NODE_STATE_DOWN || state == NodeState.NODE_STATE_UNREACHABLE;
     }
 
     /** Returns the count that consists of this one partition. */

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
+import io.aitta.common.ByteText;
 import io.aitta.common.KeyFiles;
 import io.aitta.common.OutsideText;
 import io.aitta.common.Plaintext;
@@ -161,7 +161,7 @@ final class RedisPrompt implements AutoCloseable {
             case ERROR -> "(error) " + text.toStringUtf8();
             case STATUS -> text.toStringUtf8();
             case ARRAY -> reply.getElementsCount() == 0 ? "(empty array)" : format(reply.getElementsList(), indent);
-            default -> '"' + TextFormat.escapeBytes(text) + '"';
+            default -> '"' + ByteText.QUOTED.write(text) + '"';
         };
     }
 

@@ -2,6 +2,7 @@ package io.aitta.tools.inspect;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.ByteText;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.ValueTypes;
@@ -140,6 +141,6 @@ public record EntryDump(String partition, long row, long index, long term, Strin
     }
 
     private static String quoted(ByteString key) {
-        return "'" + TextFormat.escapeBytes(key) + "'";
+        return "'" + ByteText.QUOTED.write(key) + "'";
     }
 }

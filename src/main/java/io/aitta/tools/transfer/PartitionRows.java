@@ -3,7 +3,7 @@ package io.aitta.tools.transfer;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
+import io.aitta.common.ByteText;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.HashValue;
@@ -189,7 +189,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
         }
         if (largeValues.event() != null && isOfLargeValue(largeValues.event())) {
             throw new Failure("a replica has elements of the key '"
-                    + TextFormat.escapeBytes(largeValues.event().getKey())
+                    + ByteText.QUOTED.write(largeValues.event().getKey())
                     + "', but not the key. If 'aitta check --deep' shows that this replica differs, replace it"
                     + " (docs/operating/recovery.md). Otherwise create the key as a hash of 1,000 fields, then delete"
                     + " it to remove all its elements");

@@ -123,6 +123,15 @@ class InfoReportTest {
     }
 
     @Test
+    void aNodeIsReportedWithItsMaintenance() {
+        var report = new InfoReport("", partitions, Map.of());
+        var node = Node.newBuilder().setId("n9");
+        assertThat(report.node(node.build()).hasMaintenance()).isFalse();
+        node.getMaintenanceBuilder().setEndMillis(7);
+        assertThat(report.node(node.build()).getMaintenance().getEndMillis()).isEqualTo(7);
+    }
+
+    @Test
     void aSilentNodeIsReportedAsNotResponding() {
         var node = Node.newBuilder()
                 .setId("n9")

@@ -22,4 +22,11 @@ class RedisPromptTest extends SingleNodeFixture {
                         (nil)
                         """);
     }
+
+    @Test
+    void aReplyShowsTextAsTextAndEscapesTheRest() {
+        var shell = new Shell(endpoints());
+        shell.run("set", "k", "käse 👩\u200d💻\n\"\u001b").prints("OK\n");
+        shell.withInput("GET k\nDEL k\n").prompt().prints("\"käse 👩\u200d💻\\n\\\"\\x1b\"\n(integer) 1\n");
+    }
 }

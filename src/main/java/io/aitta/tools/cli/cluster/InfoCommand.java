@@ -1,5 +1,6 @@
 package io.aitta.tools.cli.cluster;
 
+import io.aitta.common.counts.Counts;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.HeapShareUsage;
@@ -12,6 +13,7 @@ import io.aitta.tools.cli.command.FollowMixin;
 import io.aitta.tools.cli.command.JsonResponse;
 import io.aitta.tools.cli.text.ByteSizes;
 import io.aitta.tools.cli.text.Durations;
+import io.aitta.tools.cli.text.Text;
 import io.aitta.tools.cli.text.TextTable;
 import java.util.List;
 import java.util.Locale;
@@ -80,7 +82,7 @@ final class InfoCommand extends AdminCliCommand {
                 .of(info.getTablesList());
         String nodes = new TextTable<NodeStatus>()
                 .column("NODE", NodeStatus::getNode)
-                .column("STATE", NodeStatus::getState)
+                .column("STATE", InfoCommand::state)
                 .column("READS/S", responded(node -> rate(node.getTraffic().getReadsPerSecond())))
                 .column("WRITES/S", responded(node -> rate(node.getTraffic().getWritesPerSecond())))
                 .column("FAILED/S", responded(node -> rate(node.getTraffic().getFailuresPerSecond())))
@@ -104,6 +106,15 @@ final class InfoCommand extends AdminCliCommand {
                 .of(info.getNodesList());
         return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables
                 + CrossPartitionReport.tables(info.getTablesList()) + "\n" + nodes + heap(info.getNodesList());
+    }
+
+    /** A node that is away for maintenance is neither up nor down, as in the counts. */
+    private static String state(NodeStatus node) {
+        String state = Text.label(node.getState());
+        if (!node.hasMaintenance()) {
+            return state;
+        }
+        return Counts.isAbsent(node.getState()) ? "maintenance" : state + ", maintenance";
     }
 
     /** Returns the table of heap use and limits, for the nodes that report them; an empty string if no node does. */

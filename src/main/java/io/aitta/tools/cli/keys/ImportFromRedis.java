@@ -2,10 +2,10 @@ package io.aitta.tools.cli.keys;
 
 import com.google.common.base.Suppliers;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
+import io.aitta.common.ByteText;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Table;
@@ -215,7 +215,7 @@ final class ImportFromRedis implements LiveImport.Target {
 
     @Override
     public void failed(int database, ByteString key, String problem) {
-        warn("database " + database + ", key '" + TextFormat.escapeBytes(key) + "': " + problem);
+        warn("database " + database + ", key '" + ByteText.QUOTED.write(key) + "': " + problem);
     }
 
     @Override

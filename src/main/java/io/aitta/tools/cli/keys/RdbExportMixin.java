@@ -3,8 +3,8 @@ package io.aitta.tools.cli.keys;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
+import io.aitta.common.ByteText;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
@@ -197,7 +197,7 @@ final class RdbExportMixin {
         private int report(RdbWriter.Summary file) {
             progress.finish(file.keys(), file.bytes());
             if (file.version().isOnlyForRedis()) {
-                warn("key '" + TextFormat.escapeBytes(file.decidingKey()) + "' needs "
+                warn("key '" + ByteText.QUOTED.write(file.decidingKey()) + "' needs "
                         + file.version().servers() + ". For Valkey, export with '--target valkey'"
                         + (file.version() == RdbVersion.REDIS_8_8 ? ", and for Redis 7 with '--target redis-7'" : ""));
             }
@@ -269,7 +269,7 @@ final class RdbExportMixin {
         @Override
         public void unsupported(ByteString key, String problem) {
             String message =
-                    "table " + Text.quote(currentTable) + ", key '" + TextFormat.escapeBytes(key) + "': " + problem;
+                    "table " + Text.quote(currentTable) + ", key '" + ByteText.QUOTED.write(key) + "': " + problem;
             if (!onError.equals("skip")) {
                 throw CommandException.rejected(
                         message + howToGoOn("'--resume --on-error skip' to leave such keys out"));

@@ -1,7 +1,7 @@
 package io.aitta.tools.cli.keys;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
+import io.aitta.common.ByteText;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;
@@ -170,7 +170,7 @@ final class VerifyMixin {
     void list(String table, ByteString key, String how) {
         if (listed < MAX_LISTED) {
             listed++;
-            command().warn("table '" + table + "': the key '" + TextFormat.escapeBytes(key) + "' " + how);
+            command().warn("table '" + table + "': the key '" + ByteText.QUOTED.write(key) + "' " + how);
         }
     }
 

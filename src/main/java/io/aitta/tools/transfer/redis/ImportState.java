@@ -5,8 +5,8 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Maps;
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
+import io.aitta.common.ByteText;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -468,7 +468,7 @@ final class ImportState implements Closeable {
     }
 
     private static String describe(int database, ByteString key, String problem) {
-        return "database " + database + (key.isEmpty() ? "" : ", key '" + TextFormat.escapeBytes(key) + "'") + ": "
+        return "database " + database + (key.isEmpty() ? "" : ", key '" + ByteText.QUOTED.write(key) + "'") + ": "
                 + problem;
     }
 

@@ -3,7 +3,7 @@ package io.aitta.tools.transfer.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
+import io.aitta.common.ByteText;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.tools.transfer.IndexDefinitions;
 import java.io.BufferedInputStream;
@@ -142,7 +142,7 @@ public final class RedisIndexes implements Closeable {
         String more = names.size() > MAX_NAMES ? " and " + (names.size() - MAX_NAMES) + " more" : "";
         return names.stream()
                 .limit(MAX_NAMES)
-                .map(name -> "'" + TextFormat.escapeBytes(ByteString.copyFrom(name, ISO_8859_1)) + "'")
+                .map(name -> "'" + ByteText.QUOTED.write(ByteString.copyFrom(name, ISO_8859_1)) + "'")
                 .collect(Collectors.joining(", ", "", more));
     }
 

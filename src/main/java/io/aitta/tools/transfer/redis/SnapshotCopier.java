@@ -2,9 +2,9 @@ package io.aitta.tools.transfer.redis;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Unavailable;
+import io.aitta.common.ByteText;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
@@ -106,7 +106,7 @@ final class SnapshotCopier implements Closeable {
         redis.flush().forEach(rejected::putIfAbsent);
         if (!rejected.isEmpty()) {
             var first = rejected.entrySet().iterator().next();
-            throw new TransferFailure(copy.address + " cannot store the key '" + TextFormat.escapeBytes(first.getKey())
+            throw new TransferFailure(copy.address + " cannot store the key '" + ByteText.QUOTED.write(first.getKey())
                     + "' (" + first.getValue() + "). Use a newer server, or delete or change the key in the table;"
                     + " --resume continues from here");
         }

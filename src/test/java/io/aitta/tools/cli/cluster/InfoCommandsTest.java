@@ -12,6 +12,7 @@ import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.HeapShareUsage;
+import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.PartitionCount;
@@ -116,6 +117,20 @@ class InfoCommandsTest extends SingleNodeFixture {
                         NODE  HEAP MIB  ROW CACHE
                         n1    200/1024  100/128
                         """);
+    }
+
+    @Test
+    void aNodeThatIsStoppedForMaintenanceIsNotDown() {
+        var planned = NodeStatus.newBuilder().setMaintenance(Maintenance.getDefaultInstance());
+        proxy.stub(
+                GetInfoRequest.class,
+                GetInfoResponse.newBuilder()
+                        .addNodes(planned.setNode("n1").setState(NodeState.NODE_STATE_UP))
+                        .addNodes(planned.setNode("n2").setState(NodeState.NODE_STATE_DOWN))
+                        .build());
+        assertThat(shell.run("info").out())
+                .contains("n1    up, maintenance ", "n2    maintenance ")
+                .doesNotContain("down");
     }
 
     @Test

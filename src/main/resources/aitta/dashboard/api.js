@@ -7,17 +7,36 @@ const LASTING = new Set(['missing', 'denied', 'forbidden']);
 const LASTING_MILLIS = 30_000;
 /** A feed spends at most 1/SHARE of its time in requests, so a large topology is polled less often. */
 const SHARE = 5;
+/** A feed with a longer interval retries a failed request after this time. */
+const RETRY_MILLIS = 3000;
+/** Data is stale if its successor is overdue by this much, as when a feed backs off from a slow node. */
+const OVERDUE_MILLIS = 10_000;
+/** After a rest, all data is old. The first responses get this long, so that the page does not flash. */
+const WAKING_MILLIS = 1000;
 
 /** A secure context is a page from https or from loopback. */
 export const maySendToken = isSecureContext || new URLSearchParams(location.search).has('allow-plaintext-credentials');
 
-let token = maySendToken ? remembered() : '';
+let token = maySendToken ? remembered(TOKEN) : '';
 
-function remembered() {
+/** What `remember` has kept in this tab, also across a reload; empty if there is nothing. */
+export function remembered(name) {
   try {
-    return sessionStorage.getItem(TOKEN) ?? '';
+    return sessionStorage.getItem(name) ?? '';
   } catch {
     return ''; // Storage is switched off: then it lives as long as the page.
+  }
+}
+
+export function remember(name, value) {
+  try {
+    if (value) {
+      sessionStorage.setItem(name, value);
+    } else {
+      sessionStorage.removeItem(name);
+    }
+  } catch {
+    // As above.
   }
 }
 
@@ -28,15 +47,7 @@ export const denies = (failure) => failure?.kind === 'denied' && failure.token =
 
 export function useToken(value) {
   token = value;
-  try {
-    if (value) {
-      sessionStorage.setItem(TOKEN, value);
-    } else {
-      sessionStorage.removeItem(TOKEN);
-    }
-  } catch {
-    // As above.
-  }
+  remember(TOKEN, value);
 }
 
 /** kind: `lost` (no response), `denied` (a token is asked for), `forbidden`, `missing` (no such route), `rejected` (the rest). */
@@ -58,25 +69,33 @@ export async function ask(path, parameters = {}) {
     }
   }
   const used = token;
-  let response;
-  let body;
-  try {
-    response = await fetch(address, {
-      headers: token ? { Accept: 'application/json', Authorization: `Bearer ${token}` } : { Accept: 'application/json' },
-      cache: 'no-store',
-      credentials: 'same-origin',
-      redirect: 'error',
-      signal: AbortSignal.timeout(TIMEOUT_MILLIS),
-    });
-    body = await response.text();
-  } catch (failure) {
-    throw new ApiError('lost', failure.name === 'TimeoutError' ? 'no response within 5 s' : 'this node does not respond');
-  }
+  const { response, body } = await get(address, { Accept: 'application/json', ...(used && { Authorization: `Bearer ${used}` }) });
   const json = parsed(body);
   if (response.ok && json !== null) {
     return json;
   }
   throw new ApiError(kindOf(response.status, json), json?.message || `HTTP ${response.status}`, used);
+}
+
+/** Returns `{problem}`: why the node is not ready, in the words of its probe and its log. It is undefined if the node is ready. */
+export async function askReadiness() {
+  const { body } = await get(new URL('ready', document.baseURI));
+  return { problem: /^not ready: (.*)/s.exec(body.trim())?.[1] };
+}
+
+async function get(address, headers = {}) {
+  try {
+    const response = await fetch(address, {
+      headers,
+      cache: 'no-store',
+      credentials: 'same-origin',
+      redirect: 'error',
+      signal: AbortSignal.timeout(TIMEOUT_MILLIS),
+    });
+    return { response, body: await response.text() };
+  } catch (failure) {
+    throw new ApiError('lost', failure.name === 'TimeoutError' ? 'no response within 5 s' : 'this node does not respond');
+  }
 }
 
 function parsed(body) {
@@ -105,7 +124,7 @@ function kindOf(status, json) {
  */
 export class Feed {
   /**
-   * @param request gives the path and its parameters, or null if there is nothing to ask for, which also drops the last response
+   * @param request returns the promise of a response, or null if there is nothing to ask for, which also drops the last response
    * @param steady whether the feed keeps its interval after a slow response
    */
   constructor(name, everyMillis, request, told, { steady = false } = {}) {
@@ -113,6 +132,21 @@ export class Feed {
     this.timer = null;
     this.running = false;
     this.again = false;
+  }
+
+  /** See freshness.js. After a failure, the feed keeps its last data. */
+  get freshness() {
+    if (this.error) {
+      return this.data ? 'stale' : 'unloaded';
+    }
+    if (!this.data) {
+      return this.running ? 'loading' : 'current';
+    }
+    if (Feed.paused) {
+      return 'paused';
+    }
+    const now = Date.now();
+    return now - this.at > this.everyMillis + OVERDUE_MILLIS && now - Feed.wokeAt > WAKING_MILLIS ? 'stale' : 'current';
   }
 
   /** Polls now, or as soon as the request in flight completes. */
@@ -125,8 +159,7 @@ export class Feed {
     this.running = true;
     const begun = performance.now();
     try {
-      const request = this.request();
-      this.data = request ? await ask(...request) : null;
+      this.data = await this.request();
       this.error = null;
       this.at = Date.now();
     } catch (failure) {
@@ -148,12 +181,15 @@ export class Feed {
       this.timer = setTimeout(() => this.refresh(), 0);
     } else if (!Feed.resting()) {
       const backoff = this.steady ? 0 : this.tookMillis * (SHARE - 1);
-      const rest = LASTING.has(this.error?.kind) ? LASTING_MILLIS : Math.max(this.everyMillis, backoff);
+      const interval = this.error ? Math.min(this.everyMillis, RETRY_MILLIS) : this.everyMillis;
+      const rest = LASTING.has(this.error?.kind) ? LASTING_MILLIS : Math.max(interval, backoff);
       this.timer = setTimeout(() => (Feed.resting() ? undefined : this.refresh()), rest);
     }
   }
 
   static paused = false;
+
+  static wokeAt = 0;
 
   static resting = () => Feed.paused || document.hidden;
 }

@@ -1,11 +1,13 @@
 // The entry point: polls the node, and passes its responses to the views.
 
-import { denies, Feed, hasToken, maySendToken, useToken } from './api.js';
+import { ask, askReadiness, denies, Feed, hasToken, maySendToken, useToken } from './api.js';
 import { Balance, ranked } from './balance.js';
 import { GAP_MILLIS, LineChart, marksLegend, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
 import { DiskUsage } from './disk.js';
-import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
+import { tickExpiries } from './elements.js';
+import { bytes, clock, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
+import { freshnessChip, markFreshness } from './freshness.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
 import { attention, expiringCertificates, figureOf, httpEndpointOf, MANY, membersOf, nameOf, sizeOf } from './model.js';
@@ -13,8 +15,6 @@ import { nodesTable, runningMoves, showMigrations, showNodes, showTables, SlowLo
 
 /** The API reports the live state of no more partitions than this at once. */
 const MAX_LIVE_PARTITIONS = 4096;
-/** A response older than this is shown as stale. */
-const STALE_MILLIS = 6000;
 /** The slow log is grouped in the page, from this many requests. */
 const SLOW_REQUESTS = 500;
 const TOP_ENTRIES = 5;
@@ -38,9 +38,10 @@ const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-tab
 });
 
 const feeds = {
-  // The age of this feed's last response decides whether the page says "no connection", so the feed must not back off.
-  nodes: new Feed('nodes', 1000, () => ['nodes'], toldNodes, { steady: true }),
-  topology: new Feed('topology', 10_000, () => ['topology'], toldTopology),
+  // This feed decides whether the page says "no connection", so it must not back off.
+  nodes: new Feed('nodes', 1000, () => ask('nodes'), toldNodes, { steady: true }),
+  ready: new Feed('ready', 2000, askReadiness, told, { steady: true }),
+  topology: new Feed('topology', 10_000, () => ask('topology'), toldTopology),
   partitions: new Feed('partitions', 2000, livePartitions, told),
   info: new Feed('info', 1000, () => ofAllTables('info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined, events: true }), toldInfo),
   migrations: new Feed('migrations', 2000, () => ofAllTables('migrations', { ended: true }), told),
@@ -54,13 +55,13 @@ const feeds = {
  */
 let access = 'unknown';
 
-const ofAllTables = (...request) => (access === 'all' ? request : null);
+const ofAllTables = (...request) => (access === 'all' ? ask(...request) : null);
 
 function livePartitions() {
   const table = byId('map-table').value;
   const partitions = feeds.topology.data?.partitions?.filter((one) => !table || one.table === table).length ?? 0;
   const isAllowed = access === 'all' || (access === 'some' && table !== '');
-  return isAllowed && partitions <= MAX_LIVE_PARTITIONS ? ['partitions', { live: true, table }] : null;
+  return isAllowed && partitions <= MAX_LIVE_PARTITIONS ? ask('partitions', { live: true, table }) : null;
 }
 
 function chooseNode(id) {
@@ -203,21 +204,21 @@ function drawCharts(nodes) {
 
 function show() {
   const topology = feeds.topology.data;
-  const listed = feeds.nodes.data?.nodes ?? topology?.nodes ?? [];
+  const listed = listedNodes();
   const nodes = membersOf(listed);
   const partitions = partitionsNow();
   const loads = loadsByNode();
   const rows = ranked(nodes, loads);
   const isLarge = nodes.length > MANY;
   const ordered = isLarge ? rows.map((row) => row.node) : nodes;
-  showConnection();
   attribute(document.body, 'data-some-tables', access === 'some');
   byId('some-tables').hidden = access !== 'some';
-  showTiles();
-  showAttention(nodes, partitions);
+  showState();
   placeBalance(isLarge ? byId('map') : byId('migrations'));
   balance.show(rows, runningMoves(feeds.migrations.data), feeds.migrations.data);
-  map.show({ nodes: ordered, partitions, tables: topology?.tables ?? [], orchestrator: topology?.orchestrator_node, loads });
+  // The map omits stale statistics, so that it does not fade on an overloaded cluster while its replicas are current.
+  const mapLoads = feeds.info.freshness === 'stale' ? new Map() : loads;
+  map.show({ nodes: ordered, partitions, tables: topology?.tables ?? [], orchestrator: topology?.orchestrator_node, loads: mapLoads });
   drawCharts(nodes);
   showNodes(tables.nodes, [...ordered, ...listed.filter((node) => !nodes.includes(node))], loads);
   showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions, counts());
@@ -236,6 +237,17 @@ function show() {
   showProblems();
 }
 
+/** Shows all that depends on the time, and not only on the responses. */
+function showState() {
+  showConnection();
+  showTiles();
+  showAttention();
+  for (const panel of document.querySelectorAll('[data-feeds]')) {
+    markFreshness(panel, panel.dataset.feeds.split(' ').map((name) => feeds[name]));
+  }
+  tickExpiries();
+}
+
 /** The map shows a small cluster best, and the balance a large one. */
 function placeBalance(next) {
   if (byId('balance').nextElementSibling !== next) {
@@ -246,7 +258,7 @@ function placeBalance(next) {
 /** The placement in the newest topology received, with the replicas' live state where it is known. */
 function partitionsNow() {
   const topology = feeds.topology.data;
-  const live = feeds.partitions.error || Date.now() - feeds.partitions.at > STALE_MILLIS ? null : feeds.partitions.data;
+  const live = feeds.partitions.data;
   const placed = [...(topology?.partitions ?? []), ...(topology?.tables ?? []).flatMap((table) => table.coordinator ?? [])];
   if (!live) {
     return placed;
@@ -291,6 +303,8 @@ function loadsByNode() {
   return loads;
 }
 
+const listedNodes = () => feeds.nodes.data?.nodes ?? feeds.topology.data?.nodes ?? [];
+
 const minorityWarning = () => feeds.nodes.data?.minority_warning;
 
 const counts = () => feeds.nodes.data?.counts;
@@ -307,21 +321,23 @@ function showTiles() {
     { ...partitions('Without quorum', total?.without_quorum, 'Partitions without a majority of their voters on nodes that are up'), bad: sizeOf(total?.without_quorum) > 0 },
   ];
   if (access !== 'some') {
-    tiles.push(
+    const ofInfo = [
       { name: 'Reads', value: info?.traffic ? rate(info.traffic.reads_per_second) : '–' },
       { name: 'Writes', value: info?.traffic ? rate(info.traffic.writes_per_second) : '–' },
       { name: 'Write p99', value: latency(info?.traffic?.write_p99_millis) },
       { name: 'Max lag', value: info ? count(maxLag(info)) : '–' },
       { name: 'Stored', value: info?.nodes ? bytes(info.nodes.reduce((sum, status) => sum + number(status.store_bytes), 0)) : '–', title: 'The stores of all nodes that respond' },
       lastBackupTile(info),
-    );
+    ];
+    tiles.push(...ofInfo.map((tile) => ({ ...tile, feed: feeds.info })));
   }
-  const make = (tile) => el('div', { class: 'tile', 'data-tile': tile.name }, el('span', { class: 'quiet' }, tile.name), el('b', {}, el('span'), el('small')));
+  const make = (tile) => el('div', { class: 'tile', 'data-tile': tile.name }, el('span', { class: 'quiet' }, tile.name), el('b', {}, el('span'), el('small')), freshnessChip());
   follow(byId('tiles'), tiles, (tile) => tile.name, make, (element, tile) => {
     // What follows the main number is set in small type, on a line of its own.
     const [, main, rest] = /^(.*?)((?: \+ | \(| internal).*)?$/.exec(tile.value);
-    text(element.lastChild.firstChild, main);
-    text(element.lastChild.lastChild, rest ?? '');
+    text(element.querySelector('b span'), main);
+    text(element.querySelector('small'), rest ?? '');
+    markFreshness(element, [tile.feed ?? feeds.nodes], { brief: true });
     attribute(element, 'data-bad', Boolean(tile.bad));
     attribute(element, 'data-warn', Boolean(tile.warn));
     attribute(element, 'title', tile.title);
@@ -338,10 +354,10 @@ function lastBackupTile(info) {
   return { name: 'Last backup', value: `${span(age).split(' ', 2).join(' ')} ago`, bad: age > MAX_BACKUP_AGE_MILLIS, title };
 }
 
-function showAttention(nodes, partitions) {
-  const liveCounts = feeds.info.error ? undefined : feeds.info.data?.counts;
-  const found = nodes.length > 0 ? attention({ nodes, partitions, topology: feeds.topology.data, counts: counts(), liveCounts, minorityWarning: minorityWarning() }) : [];
-  found.push(...expiringCertificates(feeds.info.data));
+function showAttention() {
+  const nodes = membersOf(listedNodes());
+  const view = { nodes, partitions: partitionsNow(), topology: feeds.topology.data, counts: counts(), liveCounts: feeds.info.data?.counts, minorityWarning: minorityWarning() };
+  const found = [...pageAlerts(), ...(nodes.length > 0 ? attention(view) : []), ...expiringCertificates(feeds.info.data)];
   found.sort((a, b) => (a.kind === b.kind ? 0 : a.kind === 'bad' ? -1 : 1));
   const make = () => el('li');
   follow(byId('attention'), found, (one) => one.key, make, (element, one) => {
@@ -354,26 +370,43 @@ function showAttention(nodes, partitions) {
 
 // ---- connection state --------------------------------------------------------------------------------------------------
 
+const isLost = () => feeds.nodes.error?.kind === 'lost';
+
+const readinessProblem = () => (feeds.ready.error ? undefined : feeds.ready.data?.problem);
+
+/** The names of the feeds whose data should be current, and is not. */
+const failingFeeds = () => Object.keys(feeds).filter((name) => ['stale', 'unloaded'].includes(feeds[name].freshness) && !isWithheld(feeds[name]));
+
+/** The alerts about this page's own node and data. A lost connection and a missing token have their own messages. */
+function pageAlerts() {
+  const failing = feeds.nodes.error?.kind === 'denied' || isLost() ? [] : failingFeeds();
+  const cause = failing.map((name) => feeds[name].error?.message).find(Boolean) ?? 'this node responds slowly';
+  return [
+    readinessProblem() && { kind: 'bad', key: 'ready', text: `This node is not ready: ${readinessProblem()}` },
+    failing.length > 0 && { kind: 'warn', key: 'stale', text: `Not up to date: ${failing.map((name) => SUBJECTS[name]).join('; ')} (${cause})` },
+  ].filter(Boolean);
+}
+
+/** Returns the state and the text of the pill if something is wrong with the page's node or data; the worst comes first. */
+function connectionProblem() {
+  const { error } = feeds.nodes;
+  return [
+    isLost() && ['lost', 'no connection'],
+    error?.kind === 'denied' && ['waiting', 'a token is needed'],
+    readinessProblem() && ['degraded', 'not ready'],
+    error && ['lost', 'rejected'],
+    failingFeeds().length > 0 && ['degraded', 'partly stale'],
+  ].find(Boolean);
+}
+
 function showConnection() {
-  const { data, error, at, tookMillis } = feeds.nodes;
-  const pill = byId('connection');
-  const rejected = error && error.kind !== 'lost' && error.kind !== 'denied';
-  const lost = error?.kind === 'lost' || (data && Date.now() - at > STALE_MILLIS && !Feed.resting());
-  const [state, said] = Feed.paused
-    ? ['waiting', 'paused']
-    : error?.kind === 'denied'
-      ? ['waiting', 'a token is needed']
-      : rejected
-        ? ['lost', 'rejected']
-        : lost
-          ? ['lost', 'no connection']
-          : data
-            ? ['live', `live, ${Math.max(1, Math.round(tookMillis))} ms`]
-            : ['waiting', 'connecting'];
-  attribute(pill, 'data-state', state);
-  text(byId('connection-text'), said);
-  attribute(document.body, 'data-stale', state === 'lost');
-  showLost(state === 'lost' && !rejected, at);
+  const { data, at, tookMillis } = feeds.nodes;
+  const problem = connectionProblem();
+  const otherwise = Feed.paused ? ['waiting', 'paused'] : data ? ['live', `live, ${Math.max(1, Math.round(tookMillis))} ms`] : ['waiting', 'connecting'];
+  const [state, said] = problem ?? otherwise;
+  attribute(byId('connection'), 'data-state', state);
+  text(byId('connection-text'), problem && Feed.paused ? `paused, ${said}` : said);
+  showLost(isLost(), at);
   const id = feeds.topology.data?.cluster_id;
   byId('cluster-id').hidden = !id;
   text(byId('cluster-id'), id ?? '');
@@ -391,15 +424,15 @@ function showLost(lost, at) {
     const nodes = feeds.topology.data?.nodes ?? [];
     const others = nodes.map((node) => [node.id, httpEndpointOf(node, nodes)]).filter(([, address]) => address && address !== location.host);
     const links = others.flatMap(([id, address]) => [' ', el('a', { href: `${location.protocol}//${address}/` }, id)]);
-    const seen = at ? ` The data shown is from ${new Date(at).toLocaleTimeString('en-GB')}.` : '';
-    place.replaceChildren(`${location.host} does not respond; retrying.${seen}`, ...(links.length > 0 ? [' Try another node:', ...links] : []));
+    const seen = at ? ` The data shown is from ${clock(at)}.` : '';
+    place.replaceChildren(`${location.host} does not respond.${seen}`, ...(links.length > 0 ? [' Try another node:', ...links] : []));
   }
 }
 
-const WHERE = { nodes: 'nodes', partitions: 'partitions', info: 'info', migrations: 'migrations', top: 'top', slowLog: 'slow-log', topology: 'tables' };
-const WITHOUT = {
+const SUBJECTS = {
   nodes: 'the list of nodes',
-  partitions: 'the live state of partitions: roles are shown as the topology has them',
+  ready: "this node's readiness",
+  partitions: 'the live state of partitions',
   info: 'load and latency',
   migrations: 'migrations',
   top: 'the list of who causes the load',
@@ -410,17 +443,19 @@ const WITHOUT = {
 /** Only administrators see it; other users are not asked for a token to see the rest. */
 const isForAdmins = (feed) => feed === feeds.slowLog || feed === feeds.top;
 
+const isWithheld = (feed) => isForAdmins(feed) && (feed.error?.kind === 'denied' || feed.error?.kind === 'forbidden');
+
 function showProblems() {
   for (const [name, feed] of Object.entries(feeds)) {
     const { error } = feed;
-    if (!error || error.kind === 'lost') {
-      notice(WHERE[name], '', null);
+    if (!error || (error.kind === 'lost' && isLost())) {
+      notice(feed.name, '', null);
     } else if (error.kind === 'missing') {
-      notice(WHERE[name], 'quiet', `This node does not provide ${WITHOUT[name]} (aitta/v1/${feed.name} is missing).`);
-    } else if (isForAdmins(feed) && (error.kind === 'denied' || error.kind === 'forbidden')) {
-      notice(WHERE[name], 'quiet', `Parts of keys are in ${WITHOUT[name]}: only administrators of all tables may see it (${error.message}).`);
+      notice(feed.name, 'quiet', `This node does not provide ${SUBJECTS[name]} (aitta/v1/${feed.name} is missing).`);
+    } else if (isWithheld(feed)) {
+      notice(feed.name, 'quiet', `Parts of keys are in ${SUBJECTS[name]}: only administrators of all tables may see it (${error.message}).`);
     } else {
-      notice(WHERE[name], 'bad', error.message);
+      notice(feed.name, 'bad', error.message);
     }
   }
   const denied = Object.values(feeds).find((feed) => denies(feed.error) && !isForAdmins(feed));
@@ -478,11 +513,13 @@ byId('pause').addEventListener('click', () => {
 document.addEventListener('visibilitychange', wake);
 
 function wake() {
-  if (Feed.resting()) {
-    showConnection();
-  } else {
+  if (!Feed.resting()) {
+    Feed.wokeAt = Date.now();
     Object.values(feeds).forEach((feed) => feed.refresh());
   }
+  showState();
 }
 
+document.querySelectorAll('[data-feeds] h2').forEach((title) => title.after(freshnessChip()));
+setInterval(() => document.hidden || showState(), 1000);
 wake();

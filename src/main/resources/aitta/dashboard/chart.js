@@ -12,6 +12,7 @@ export const GAP_MILLIS = 12_000;
 
 /** The pointer selects a mark from this distance, in pixels. */
 const MARK_REACH = 6;
+const FINGER_REACH = 14;
 /** The width and height that a mark's shape needs, in pixels. */
 const MARK_SIZE = 11;
 /** A selected sample shows the events this near to it: half a step of the history, and the jitter of the ages. */
@@ -109,12 +110,17 @@ export class LineChart {
   }
 
   #listen() {
-    this.plot.addEventListener('pointermove', (event) => {
+    const point = (event) => {
       const x = event.clientX - this.drawing.getBoundingClientRect().left;
       const mark = nearest(this.marked, this.#time(x));
-      this.#choose(mark && Math.abs(this.#x(mark.at) - x) <= MARK_REACH ? mark.sample : nearest(this.samples.list, this.#time(x)), false);
-    });
-    this.plot.addEventListener('pointerleave', () => this.#choose(null, false));
+      const reach = event.pointerType === 'touch' ? FINGER_REACH : MARK_REACH;
+      this.#choose(mark && Math.abs(this.#x(mark.at) - x) <= reach ? mark.sample : nearest(this.samples.list, this.#time(x)), false);
+    };
+    this.plot.addEventListener('pointerdown', point);
+    this.plot.addEventListener('pointermove', point);
+    // A finger leaves the chart as soon as it is lifted. Its choice stays until the focus moves on.
+    this.plot.addEventListener('pointerleave', (event) => event.pointerType === 'touch' || this.#choose(null, false));
+    this.plot.addEventListener('pointercancel', () => this.#choose(null, false));
     this.plot.addEventListener('blur', () => this.#choose(null, false));
     this.plot.addEventListener('keydown', (event) => {
       const list = this.samples.list;

@@ -2,7 +2,7 @@
 
 import { ask } from './api.js';
 import { byId, el, follow, ListTable, notice, text } from './dom.js';
-import { bytes, count, number, plural, visible, words } from './format.js';
+import { bytes, clock, count, number, plural, visible, words } from './format.js';
 
 const ENTRIES = 10;
 const NAMED_PARTITIONS = 3;
@@ -106,7 +106,7 @@ export class DiskUsage {
   }
 
   show(data) {
-    text(byId('disk-summary'), summary(data));
+    text(byId('disk-summary'), `as of ${clock(Date.now())}: ${summary(data)}`);
     notice('disk', 'bad', gaps(data));
     byId('disk-lists').hidden = false;
     this.nodes.show(data.nodes ?? []);

@@ -2,14 +2,23 @@
 
 import { ask, ApiError } from './api.js';
 import { attribute, el, ListTable, text } from './dom.js';
-import { bytes, count, number, plural, span, visible } from './format.js';
+import { bytes, count, number, plural, span } from './format.js';
 
 const PAGE = 50;
+
+const timeLeft = (at) => (at > Date.now() ? `in ${span(at - Date.now())}` : 'expired');
+
+/** A time to live that counts down. @param at in Unix milliseconds; undefined: never */
+export const expiry = (at) => (at === undefined ? 'never' : el('span', { role: 'timer', 'data-expires': at }, timeLeft(number(at))));
+
+export function tickExpiries() {
+  document.querySelectorAll('[data-expires]').forEach((timer) => text(timer, timeLeft(number(timer.dataset.expires))));
+}
 
 /** An item as text. A shortened one says how large it is. */
 function item(one) {
   const rest = one.shortened ? el('span', { class: 'quiet' }, `… (${bytes(one.size)})`) : null;
-  return number(one.size) === 0 ? el('span', { class: 'quiet' }, '(empty)') : el('code', {}, visible(one.text), rest);
+  return number(one.size) === 0 ? el('span', { class: 'quiet' }, '(empty)') : el('code', {}, one.text, rest);
 }
 
 function fields({ items, items_left_out }) {
@@ -20,7 +29,7 @@ function fields({ items, items_left_out }) {
 
 const column = (label, at, more = { wide: true }) => ({ label, ...more, of: (one) => item(one.items[at]) });
 const position = (label) => ({ label, number: true, of: (one) => count(one.position) });
-const expires = (one) => (one.expires_at_millis === undefined ? 'never' : `in ${span(number(one.expires_at_millis) - Date.now())}`);
+const expires = (one) => expiry(one.expires_at_millis);
 
 const COLUMNS = {
   hash: [column('Field', 0), column('Value', 1), { label: 'Expires', number: true, of: expires }],
@@ -80,8 +89,13 @@ export class ElementPages {
   }
 
   #enable() {
+    const focused = document.activeElement;
     attribute(this.back, 'disabled', this.trail.length <= 1);
     attribute(this.forth, 'disabled', !this.next);
+    // A disabled button would drop the keyboard's focus.
+    if (focused?.disabled && this.element.contains(focused)) {
+      (focused === this.forth ? this.back : this.forth).focus();
+    }
   }
 
   #show({ type, elements }, first) {

@@ -79,17 +79,10 @@ export function words(name) {
 
 // ---- keys and values ---------------------------------------------------------------------------------------------------
 
-// Control characters, and those that allow spoofing: bidirectional marks, zero-width characters and separators.
-const UNSEEN = /[\p{Cc}\p{Cf}\p{Co}\p{Cn}\p{Cs}\u2028\u2029\u00a0]/gu;
+const LINE_ESCAPES = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/**
- * Escapes invisible characters in a key or value. The API has already escaped backslashes (`\\`) and binary data
- * (`\xHH`).
- */
-export function visible(notation) {
-  return notation.replace(UNSEEN, (character) => {
-    const known = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }[character];
-    const point = character.codePointAt(0);
-    return known ?? (point < 0x80 ? `\\x${point.toString(16).padStart(2, '0')}` : `\\u{${point.toString(16)}}`);
-  });
-}
+/** A key or value on one line. The API has already escaped backslashes (`\\`) and unreadable bytes (`\xHH`). */
+export const visible = (notation) => notation.replace(/[\n\r\t]/g, (character) => LINE_ESCAPES[character]);
+
+/** The inverse of `visible`, so that a key can be typed as it is shown. */
+export const typed = (line) => line.replace(/\\./g, (escape) => Object.keys(LINE_ESCAPES).find((character) => LINE_ESCAPES[character] === escape) ?? escape);

@@ -1,17 +1,19 @@
 // The key browser. It reads from the nearest replicas, and shows what it gets as text only.
 
-import { ask, ApiError } from './api.js';
-import { attribute, byId, el, follow, ListTable, notice } from './dom.js';
-import { ElementPages } from './elements.js';
-import { bytes, count, span, visible } from './format.js';
+import { ask, ApiError, denies, remember, remembered } from './api.js';
+import { byId, el, follow, ListTable, notice, text } from './dom.js';
+import { ElementPages, expiry } from './elements.js';
+import { bytes, clock, count, number, typed, visible } from './format.js';
 import { facts } from './map.js';
 
 const PAGE = 50;
 /** To see more, search by prefix. */
 const MAX_KEYS = 1000;
+/** The last search is kept in the tab's storage, and not in the address, because a prefix may be confidential. */
+const SEARCH = 'aitta-key-search';
 
 const isString = (one) => one.type === 'string';
-const shown = (one) => (isString(one) ? [one.value] : (one.elements ?? [])).map((text) => visible(text)).join(', ');
+const shown = (one) => (isString(one) ? [one.value] : (one.elements ?? [])).map(visible).join(', ');
 const isPartial = (one) => one.fields > (one.elements ?? []).length;
 const length = (one) => `${count(one.fields)} ${Number(one.fields) === 1 ? 'element' : 'elements'}`;
 
@@ -24,65 +26,108 @@ export class KeyBrowser {
     this.list = new ListTable(
       byId('keys-list'),
       [
-        { label: 'Key', head: true, wide: true, of: (one) => this.#button(one) },
+        { label: 'Key', head: true, wide: true, make: (one) => this.#button(one) },
         { label: 'Value', wide: true, of: (one) => el('code', { class: 'cut' }, shown(one) + (one.shortened || isPartial(one) ? '…' : '')) },
         { label: 'Type', of: (one) => one.type },
         { label: 'Size', number: true, of: (one) => (isString(one) ? bytes(one.value_size) : length(one)) },
-        { label: 'Expires', number: true, of: (one) => (one.remaining_millis === undefined ? 'never' : `in ${span(one.remaining_millis)}`) },
+        { label: 'Expires', number: true, of: (one) => expiry(one.expiresAt) },
       ],
       { caption: 'Keys', keyOf: (one) => one.key, empty: 'No keys with this prefix.' },
     );
-    this.list.empty.hidden = true;
-    this.list.table.hidden = true;
     this.asked = 0;
+    this.toRestore = new URLSearchParams(remembered(SEARCH));
     byId('keys-form').addEventListener('submit', (event) => {
       event.preventDefault();
       this.#look();
     });
+    this.table.addEventListener('change', () => this.#clear());
     this.more.addEventListener('click', () => this.#page());
-    this.#show(null);
+    this.#clear();
   }
 
   /** The tables that there are to choose from. The first is preselected, so the system tables come last. */
   offer(tables) {
     const isSystem = (table) => Number(table.name.startsWith('_'));
     follow(this.table, [...tables].sort((a, b) => isSystem(a) - isSystem(b)), (table) => table.name, (table) => el('option', { value: table.name }, table.name), () => {});
+    if (this.toRestore && tables.length > 0) {
+      const { table, prefix } = Object.fromEntries(this.toRestore);
+      this.toRestore = null;
+      if (tables.some(({ name }) => name === table)) {
+        this.table.value = table;
+        this.prefix.value = prefix;
+        this.#look();
+      }
+    }
+  }
+
+  /** Removes the results, and ignores those that are still on their way. */
+  #clear() {
+    this.asked++;
+    this.keys = [];
+    this.next = '';
+    this.list.show([]);
+    this.list.empty.hidden = true;
+    this.more.hidden = true;
+    notice('keys', '', null);
+    text(byId('keys-summary'), 'read only');
+    this.#show(null);
   }
 
   #look() {
-    this.keys = [];
-    this.next = '';
-    this.query = { table: this.table.value, prefix: this.prefix.value, limit: PAGE };
-    this.#show(null);
+    this.#clear();
+    remember(SEARCH, String(new URLSearchParams({ table: this.table.value, prefix: this.prefix.value })));
+    this.query = { table: this.table.value, prefix: typed(this.prefix.value), limit: PAGE };
+    text(byId('keys-summary'), 'searching…');
     this.#page();
   }
 
   async #page() {
     const sequence = ++this.asked;
-    notice('keys', '', null);
-    attribute(this.more, 'disabled', true);
+    // A response is dropped if something else was asked meanwhile.
     try {
       const response = await ask('scan', { ...this.query, ordered: true, after: this.next });
-      if (sequence !== this.asked) {
-        return; // Something else was asked meanwhile.
+      if (sequence === this.asked) {
+        this.#add(response);
       }
-      this.keys.push(...(response.keys ?? []));
-      this.next = response.next ?? '';
-      this.list.show(this.keys);
     } catch (failure) {
       if (!(failure instanceof ApiError)) {
         throw failure;
       }
-      const missing = failure.kind === 'missing';
-      notice('keys', missing ? 'quiet' : 'bad', missing ? 'This node has no key browser (aitta/v1/scan).' : failure.message);
-      this.told?.(failure);
+      if (sequence === this.asked) {
+        this.#fail(failure);
+      }
     }
+  }
+
+  #add({ keys = [], next = '' }) {
+    const now = Date.now();
+    const first = this.keys.length;
+    const hadFocus = document.activeElement === this.more;
+    if (!this.next) {
+      text(byId('keys-summary'), `${this.query.table}, as of ${clock(now)}`);
+    }
+    this.keys.push(...keys.map((one) => ({ ...one, expiresAt: one.remaining_millis === undefined ? undefined : now + number(one.remaining_millis) })));
+    this.next = next;
+    this.list.show(this.keys);
     const full = this.keys.length >= MAX_KEYS;
-    this.more.hidden = !this.next || full;
-    attribute(this.more, 'disabled', null);
-    if (full && this.next) {
-      notice('keys', 'quiet', `Only the first ${count(MAX_KEYS)} keys are shown; enter a longer prefix to see others.`);
+    this.more.hidden = !next || full;
+    notice('keys', 'quiet', full && next ? `Only the first ${count(MAX_KEYS)} keys are shown; enter a longer prefix to see others.` : null);
+    if (hadFocus) {
+      const buttons = this.list.body.querySelectorAll('.key');
+      buttons[Math.min(first, buttons.length - 1)]?.focus();
     }
+  }
+
+  #fail(failure) {
+    const missing = failure.kind === 'missing';
+    notice('keys', missing ? 'quiet' : 'bad', missing ? 'This node has no key browser (aitta/v1/scan).' : failure.message);
+    if (this.keys.length === 0) {
+      text(byId('keys-summary'), 'the search has failed');
+    }
+    if (denies(failure)) {
+      remember(SEARCH, ''); // Otherwise each reload would ask for a token.
+    }
+    this.told?.(failure);
   }
 
   #button(one) {
@@ -103,10 +148,10 @@ export class KeyBrowser {
         ['Version', one.version],
         ['Type', one.type],
         ['Size', isString(one) ? `${count(one.value_size)} bytes` : length(one)],
-        ['Expires', one.remaining_millis === undefined ? 'never' : `in ${span(one.remaining_millis)}`],
+        ['Expires', expiry(one.expiresAt)],
       ]),
       el('h3', {}, isString(one) ? 'Value' : 'Elements'),
-      isString(one) ? el('pre', {}, shown(one)) : new ElementPages(this.query.table, one, (failure) => this.told?.(failure)).element,
+      isString(one) ? el('pre', {}, one.value) : new ElementPages(this.query.table, one, (failure) => this.told?.(failure)).element,
       ...cut,
     );
     // On a narrow screen, the details are below the list.

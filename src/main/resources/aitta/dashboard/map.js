@@ -2,7 +2,7 @@
 
 import { attribute, byId, el, follow, text } from './dom.js';
 import { bytes, count, cpu, plural, rate, span, words } from './format.js';
-import { COORDINATOR, flagOf, httpEndpointOf, isLive, MANY, nameOf, replicasOf, slotsOf } from './model.js';
+import { COORDINATOR, flagOf, httpEndpointOf, isLive, lacksQuorum, MANY, nameOf, replicasOf, slotsOf, stateOf } from './model.js';
 
 /** More cells than this help nobody, and slow the page down. */
 const MAX_CELLS = 6000;
@@ -86,8 +86,8 @@ export class ClusterMap {
     attribute(element, 'data-planned', Boolean(node.maintenance));
     const [name, state, star, facts] = element.querySelectorAll('.node-name, .state, .star, .facts');
     text(name, node.id);
-    attribute(name, 'aria-label', `Node ${node.id}, ${words(node.state)}`);
-    text(state, words(node.state) + (node.maintenance ? ', in maintenance' : ''));
+    attribute(name, 'aria-label', `Node ${node.id}, ${stateOf(node)}`);
+    text(state, stateOf(node));
     attribute(state, 'data-state', node.state);
     attribute(state, 'data-planned', Boolean(node.maintenance));
     star.hidden = this.view.orchestrator !== node.id;
@@ -198,7 +198,7 @@ export class ClusterMap {
     return [
       el('h3', {}, `Node ${node.id}`),
       facts([
-        ['State', words(node.state) + (node.lost ? ', permanently lost' : node.maintenance ? ', in maintenance' : '')],
+        ['State', node.lost ? `${words(node.state)}, permanently lost` : stateOf(node)],
         ['Version', node.release],
         ['Zone', node.zone],
         ['Weight', node.weight],
@@ -233,11 +233,12 @@ export class ClusterMap {
         why ? el('td', { class: 'why' }, why) : null,
       );
     });
+    const reported = partition.state && !partition.state.endsWith('UNSPECIFIED') ? words(partition.state) : null;
     const heads = ['Node', 'Role', 'Applied', 'Lag'].map((label, i) => el('th', { scope: 'col', class: i > 1 ? 'number' : null }, label));
     return [
       el('h3', {}, `Partition ${nameOf(partition)}`),
       facts([
-        ['State', partition.state && !partition.state.endsWith('UNSPECIFIED') ? words(partition.state) : null],
+        ['State', lacksQuorum(partition, this.view.byId) ? 'no quorum' : reported],
         ['Slots', partition.partition === COORDINATOR ? null : slotsOf(partition)],
         ['Split from', partition.parent],
         ['Size', partition.load ? bytes(partition.load.store_bytes) : null],

@@ -18,6 +18,9 @@ export const isLive = (node) => LIVE.has(node.state);
 /** Whether the node is down or has a fault, and that was not announced. */
 export const isTroubled = (node) => (node.maintenance ? Boolean(node.fault) && node.fault !== 'stopping' : Boolean(node.fault) || !isLive(node));
 
+/** The state in words. A node that is away for maintenance is neither up nor down. */
+export const stateOf = (node) => (!node.maintenance ? words(node.state) : isLive(node) ? `${words(node.state)}, in maintenance` : 'in maintenance');
+
 /** The size of a PartitionCount. */
 export const sizeOf = (some) => number(some?.data) + number(some?.internal);
 
@@ -50,27 +53,46 @@ export const isSplitting = (partition) => partition.parent !== undefined && numb
 
 export const slotsOf = (partition) => `${number(partition.first_slot)}–${number(partition.last_slot)}`;
 
+/** As in the node's counts. The live state cannot tell this: a node in a minority does not know whether there is a primary. */
+export function lacksQuorum(partition, nodes) {
+  const voters = partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER');
+  const up = voters.filter((replica) => ['NODE_STATE_UP', 'NODE_STATE_DRAINING'].includes(nodes.get(replica.node)?.state));
+  return 2 * up.length <= voters.length;
+}
+
+/** The API also reports a replica as failed while it starts, and while its node stops. */
+function hasFailed(replica, nodes) {
+  const node = nodes.get(replica.node);
+  return Boolean(replica.state?.failed) && !replica.state.starting && (!node || (isLive(node) && node.fault !== 'stopping'));
+}
+
 /** Returns a replica's flag (`bad`, `busy`, `lag`, or empty if it is healthy) and a description. */
 export function flagOf(replica, partition, nodes) {
   const node = nodes.get(replica.node);
   const state = replica.state;
-  if (node?.maintenance && partition.state !== 'PARTITION_STATE_NO_PRIMARY') {
-    return ['busy', 'its node is in maintenance'];
-  }
-  if (node && !isLive(node)) {
+  if (node && !isLive(node) && !node.maintenance) {
     return ['bad', `its node is ${words(node.state)}`];
+  }
+  if (lacksQuorum(partition, nodes)) {
+    return ['bad', 'its partition has no quorum'];
   }
   if (isSplitting(partition)) {
     return ['busy', `is being split from partition ${partition.parent}`];
   }
-  if (state?.failed) {
+  if (hasFailed(replica, nodes)) {
     return ['bad', 'not recovered, or its binlog has failed'];
-  }
-  if (state && !state.known) {
-    return ['bad', 'its node does not report its state'];
   }
   if (partition.state === 'PARTITION_STATE_NO_PRIMARY') {
     return ['bad', 'its partition has no primary'];
+  }
+  if (node?.maintenance) {
+    return ['busy', 'its node is in maintenance'];
+  }
+  if (state?.failed) {
+    return ['busy', node?.fault === 'stopping' ? 'its node is stopping' : 'is starting'];
+  }
+  if (state && !state.known) {
+    return ['bad', 'its node does not report its state'];
   }
   if (state?.restored) {
     return ['bad', 'its disk was restored to an earlier state: it has no vote until it has installed a snapshot'];
@@ -129,14 +151,15 @@ export function attention({ nodes, partitions, topology, counts, liveCounts, min
   aboutPartitions('warn', counts, 'under_replicated', 'that are under-replicated');
   // A planned absence has its own line above.
   const isPlanned = (replica) => Boolean(byId.get(replica.node)?.maintenance);
-  const failed = partitions.filter((partition) => !isSplitting(partition) && partition.replicas.some((replica) => replica.state?.failed && !(replica.state.starting && isPlanned(replica))));
-  if (failed.length > 0) {
-    tell('bad', 'failed', `${some(failed)} with a failed replica`);
-  }
-  const late = partitions.filter((partition) => partition.replicas.some((replica) => number(replica.state?.lag) > LAG_WORTH_TELLING && !isPlanned(replica)));
-  if (late.length > 0) {
-    tell('warn', 'late', `${some(late)} with a replica more than ${LAG_WORTH_TELLING} entries behind`);
-  }
+  const aboutReplicas = (kind, what, isSo) => {
+    const which = partitions.filter((partition) => !isSplitting(partition) && partition.replicas.some(isSo));
+    if (which.length > 0) {
+      tell(kind, what, `${some(which)} with ${what}`);
+    }
+  };
+  aboutReplicas('bad', 'a failed replica', (replica) => hasFailed(replica, byId));
+  aboutReplicas('warn', 'a replica that is starting', (replica) => replica.state?.starting && !isPlanned(replica) && byId.get(replica.node)?.fault !== 'stopping');
+  aboutReplicas('warn', `a replica more than ${LAG_WORTH_TELLING} entries behind`, (replica) => number(replica.state?.lag) > LAG_WORTH_TELLING && !isPlanned(replica));
   if (topology?.balancing_paused) {
     tell('warn', 'balancing', 'balancing is paused');
   }

@@ -2,13 +2,11 @@
 
 import { attribute, byId, el, follow, ListTable, text } from './dom.js';
 import { bytes, clock, count, cpu, latency, millis, number, plural, rate, roundMillis, short, span, visible, words } from './format.js';
-import { COORDINATOR, figureOf, isLive, isSplitting, labelOf, MANY, nameOf, replicasOf, sizeOf, slotsOf } from './model.js';
+import { COORDINATOR, figureOf, isLive, isSplitting, isTroubled, labelOf, MANY, nameOf, replicasOf, sizeOf, slotsOf, stateOf } from './model.js';
 
 const UNKNOWN = '–';
 
 const known = (value, format) => (value === undefined || value === null ? UNKNOWN : format(value));
-
-const stateChip = (state) => el('span', { class: 'state', 'data-state': state }, words(state));
 
 export const nodeButton = (node, choose) => el('button', { type: 'button', class: 'key', title: 'Show its replicas', onclick: () => choose(node.id) }, node.id);
 
@@ -28,9 +26,9 @@ const memory = (process) => usage('memory used', process?.resident_bytes, proces
 const disk = ({ diskBytes, diskFreeBytes }) => usage('disk used', diskBytes - diskFreeBytes, diskBytes, `${bytes(diskFreeBytes)} free`);
 
 function state(node) {
-  const fault = node.fault ? el('span', { class: 'state', 'data-fault': true, title: node.fault_message }, node.fault.replaceAll('_', ' ')) : null;
-  const planned = node.maintenance ? el('span', { class: 'state', 'data-planned': true }, 'maintenance') : null;
-  return el('span', { class: 'usage' }, stateChip(node.state), planned, fault);
+  const fault = node.fault && isTroubled(node) ? el('span', { class: 'state', 'data-fault': true, title: node.fault_message }, node.fault.replaceAll('_', ' ')) : null;
+  const chip = el('span', { class: 'state', 'data-state': node.state, 'data-planned': Boolean(node.maintenance) }, stateOf(node));
+  return el('span', { class: 'usage' }, chip, fault);
 }
 
 /** @param choose is called with the id of a node that the user wants to see */
@@ -336,6 +334,10 @@ export class SlowLog {
     const toggle = () => {
       this.chosen = this.chosen === key ? null : key;
       this.show(this.data);
+      if (this.chosen !== null) {
+        // The group opens below all the others, which on a phone is several screens away.
+        byId('slow-log-group').scrollIntoView({ block: 'nearest', behavior: 'instant' });
+      }
     };
     return el('button', { type: 'button', class: 'key', 'aria-controls': 'slow-log-group', onclick: toggle }, worst.operation);
   }

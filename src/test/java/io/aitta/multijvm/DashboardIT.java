@@ -56,6 +56,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DashboardIT {
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);
     private static final Duration LOST_LIMIT = Duration.ofSeconds(15);
+    /** After a timeout, the page waits 20 s before it asks again. */
+    private static final Duration SLOW_LIMIT = Duration.ofSeconds(60);
     /** More than the page has elements that the Tab key can reach. */
     private static final int ENOUGH_TABS = 100;
 
@@ -106,7 +108,21 @@ class DashboardIT {
 
     private void open() {
         page.open(pageOf(cluster.node(1)));
-        page.await("one('#connection').dataset.state === 'live' && all('#cluster-map .cell').length > 0");
+        page.await("['live', 'degraded'].includes(one('#connection').dataset.state)"
+                + " && all('#cluster-map .cell').length > 0");
+    }
+
+    /** The real response to a request of the API, for a test to change. */
+    private ObjectNode api(String path) {
+        return json(URI.create(pageOf(cluster.node(1)) + "aitta/v1/" + path));
+    }
+
+    private void stub(String path, ObjectNode response) {
+        page.respond(path, new Page.Instead(200, response.toString()));
+    }
+
+    private boolean isSo(String condition) {
+        return page.evaluate(condition).asBoolean();
     }
 
     // ---- what it shows -------------------------------------------------------------------------------------------
@@ -322,7 +338,7 @@ class DashboardIT {
         Await.until("all keys were read", Cluster.READY_LIMIT, () -> {
             page.click("#disk-measure");
             page.await("!one('#disk-measure').disabled");
-            return page.text("#disk-summary").matches("3 keys .* all read");
+            return page.text("#disk-summary").matches("as of .*: 3 keys .* all read");
         });
 
         assertThat(page.texts("#disk-nodes tbody th")).containsExactly("n1", "n2", "n3");
@@ -406,7 +422,7 @@ class DashboardIT {
         page.await("all('#keys-list .key').length === 3");
         assertThat(page.texts("#keys-list .key"))
                 .as("what cannot be seen is written out")
-                .contains("\\xff\\x00\\x3c")
+                .contains("\\xff\\x00<", "line\\nbreak \\xe2\\x80\\xaegpj.exe")
                 .noneMatch(key -> key.contains("\n") || key.contains("\u202e"));
 
         client.execute("RPUSH", "jobs", "<b>", "2", "3", "4", "5", "6").await();
@@ -445,6 +461,7 @@ class DashboardIT {
         turnPage("next", "101–120 of 120");
         assertThat(page.texts("#elements-table td")).endsWith("119", "m119", "119.5");
         assertThat(page.evaluate("one('#elements-next').disabled").asBoolean()).isTrue();
+        assertThat(focused()).isEqualTo("elements-previous");
         turnPage("previous", "51–100 of 120");
         assertThat(page.texts("#elements-table td")).startsWith("50", "m50", "50.5");
     }
@@ -456,7 +473,8 @@ class DashboardIT {
     }
 
     private void turnPage(String button, String range) {
-        page.evaluate("one('#elements-" + button + "').click()");
+        page.evaluate("one('#elements-" + button + "').focus()");
+        page.press("Enter");
         page.await("said('#elements-range') === '" + range + "'");
     }
 
@@ -470,7 +488,83 @@ class DashboardIT {
     }
 
     @Test
-    void pagingShowsEveryKeyOnce() {
+    void lineBreaksAndJoinedEmojiAreShownAsText() {
+        var table = stage.ownTable();
+        String key = "a\n👩\u200d💻";
+        String value = "<h1>\n\tkäse\n</h1>";
+        cluster.client(CLIENT_LIMIT).table(table).set(key, value).await();
+        open();
+        find(table, "");
+        assertThat(page.text("#keys-list .key")).isEqualTo("a\\n👩\u200d💻");
+        assertThat(page.text("#keys-list .cut")).isEqualTo("<h1>\\n\\tkäse\\n</h1>");
+        find(table, page.text("#keys-list .key"));
+        page.evaluate("one('#keys-list .key').click()");
+        assertThat(page.texts("#keys-detail pre")).endsWith(value);
+        page.screenshot(Path.of("target", "text.png"));
+    }
+
+    /** Searches until the nearest replicas have a key. */
+    private void find(String table, String prefix) {
+        Await.until("a key is listed", Cluster.READY_LIMIT, () -> {
+            look(table, prefix);
+            return Await.isSo(Duration.ofSeconds(2), () -> isSo("all('#keys-list .key').length > 0"));
+        });
+    }
+
+    private void stubOneKey(long remainingMillis) {
+        var scan = DevTools.JSON.createObjectNode();
+        scan.withArray("/keys")
+                .addObject()
+                .put("key", "session:1")
+                .put("value", "v")
+                .put("type", "string")
+                .put("remaining_millis", remainingMillis);
+        stub("/scan", scan);
+    }
+
+    @Test
+    void aFailedSearchLeavesNoRowsOfTheOneBefore() {
+        stubOneKey(60_000);
+        open();
+        find("default", "");
+        page.respond("/scan", new Page.Instead(503, "{\"message\":\"no quorum\"}"));
+        look("_meta", "");
+        page.await("said('[data-for=\"keys\"]') === 'no quorum'");
+        assertThat(page.texts("#keys-list .key")).isEmpty();
+        assertThat(page.text("#keys-summary")).isEqualTo("the search has failed");
+
+        stubOneKey(60_000);
+        find("default", "");
+        page.evaluate("(one('#keys-table').value = '_meta', one('#keys-table').dispatchEvent(new Event('change')))");
+        assertThat(page.texts("#keys-list .key"))
+                .as("under another table's name")
+                .isEmpty();
+    }
+
+    @Test
+    void theTimeToLiveOfAKeyCountsDown() {
+        stubOneKey(1_500);
+        open();
+        find("default", "");
+        page.evaluate("one('#keys-list .key').click()");
+        page.await("said('#keys-list [data-label=\"Expires\"]') === 'expired'"
+                + " && said('#keys-detail dd:last-of-type') === 'expired'");
+    }
+
+    @Test
+    void aReloadRepeatsTheSearchWithoutPuttingItInTheAddress() {
+        stubOneKey(60_000);
+        open();
+        find("_meta", "session:");
+        page.reload();
+        page.await("said('#keys-list .key') === 'session:1'");
+        assertThat(page.evaluate("`${one('#keys-table').value} ${one('#keys-prefix').value} ${location.href}`")
+                        .asText())
+                .isEqualTo("_meta session: " + pageOf(cluster.node(1)));
+    }
+
+    @Test
+    void pagingShowsEveryKeyOnceAndKeepsTheKeyboardsPlace() {
         var table = stage.ownTable();
         var client = cluster.client(CLIENT_LIMIT).table(table);
         for (int i = 0; i < 70; i++) {
@@ -479,9 +573,12 @@ class DashboardIT {
         open();
         look(table, "key-");
         page.await("all('#keys-list .key').length === 50");
-        page.click("#keys-more");
+        page.evaluate("one('#keys-more').focus()");
+        page.press("Enter");
         page.await("all('#keys-list .key').length === 70 && one('#keys-more').hidden");
         assertThat(page.texts("#keys-list .key")).doesNotHaveDuplicates();
+        assertThat(isSo("document.activeElement === all('#keys-list .key')[50]"))
+                .isTrue();
     }
 
     /** The shared cluster's other tables have 3 replicas too, so every partition has one on n3. */
@@ -513,6 +610,9 @@ class DashboardIT {
         String all = data + " + " + internal + " internal";
         awaitTiles(List.of("1 of 3", all, all, all));
         page.await("said('#attention').includes('without a quorum, as this node sees it: " + all + "')");
+        page.await("all('#cluster-map .cell:not([data-flag=\"bad\"])').length === 0");
+        page.await("said('#attention').includes('This node is not ready: ')", Cluster.READY_LIMIT);
+        page.screenshot(Path.of("target", "no-quorum.png"));
         assertThat(shell.run("check").out()).contains("without quorum: " + all, "no quorum for _meta/0");
         assertThat(shell.run("info").out()).contains("without quorum: 3 + 1 internal");
         assertThat(cluster.node(1).metric("aitta_partitions_without_quorum{kind=\"data\"}"))
@@ -528,6 +628,7 @@ class DashboardIT {
         page.await("all('#attention li').length === 1 && said('#attention').includes('n3 is in planned maintenance')");
         assertThat(page.texts(".tile:is([data-bad], [data-warn]):not([data-tile='Last backup'])"))
                 .isEmpty();
+        assertThat(shell.run("info").out()).containsPattern("n3 +maintenance ").doesNotContain("down");
         page.screenshot(Path.of("target", "maintenance.png"));
 
         cluster.restart(victim);
@@ -713,6 +814,238 @@ class DashboardIT {
         }
     }
 
+    // ---- on a phone ----------------------------------------------------------------------------------------------
+
+    private void openOnAPhone() {
+        page.size(390, 844, true);
+        open();
+    }
+
+    /** Whether an element is on the screen, with nothing of another element over its middle. */
+    private static String isInSight(String selector) {
+        return "[one('%s')].every((it) => { const box = it.getBoundingClientRect();".formatted(selector)
+                + " return it.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2)); })";
+    }
+
+    @Test
+    void aTapOnAChartShowsTheValuesOfThatTime() {
+        openOnAPhone();
+        page.await("said('#chart-throughput .value').endsWith('/s')");
+        Await.until("a tap chooses a time", CLIENT_LIMIT, () -> {
+            page.tap("#chart-throughput .plot");
+            return Await.isSo(Duration.ofSeconds(2), () -> focused().equals("plot"))
+                    && page.text("#chart-throughput .when").matches("\\d\\d:\\d\\d:\\d\\d");
+        });
+        page.screenshot(Path.of("target", "phone-chart.png"));
+    }
+
+    @Test
+    void theSelectedCellsDoNotCoverTheirDetailsOnAPhone() {
+        openOnAPhone();
+        page.evaluate("one('#cluster-map .cell').click()");
+        page.await("""
+                (() => {
+                  const cell = all('.cell[data-lit]').at(-1);
+                  cell.scrollIntoView({block: 'end', behavior: 'instant'});
+                  scrollBy({top: 60, behavior: 'instant'});
+                  const box = cell.getBoundingClientRect();
+                  return one('#inspector').contains(document.elementFromPoint(box.x + 8, box.y + 8));
+                })()""");
+        page.screenshot(Path.of("target", "phone-map.png"));
+    }
+
+    private static ObjectNode slowLogOf(List<String> tables) {
+        var log = DevTools.JSON.createObjectNode().put("threshold_millis", 100);
+        for (int i = 0; i < 5 * tables.size(); i++) {
+            log.withArray("/requests")
+                    .addObject()
+                    .put("operation", "set")
+                    .put("table", tables.get(i % tables.size()))
+                    .put("millis", 900 - i)
+                    .put("outcome", "ok");
+        }
+        return log;
+    }
+
+    @Test
+    void aGroupOfTheSlowLogOpensInSightOnAPhone() {
+        stub("/slow-log", slowLogOf(List.of("a", "b", "c", "d", "e", "f")));
+        openOnAPhone();
+        page.await("all('#slow-log-groups .key').length === 6");
+        page.evaluate("one('#slow-log-groups .key').scrollIntoView({block: 'center', behavior: 'instant'})");
+        page.evaluate("one('#slow-log-groups .key').click()");
+        page.await(isInSight("#slow-log-group h3"));
+        page.screenshot(Path.of("target", "phone-slow-log.png"));
+    }
+
+    @Test
+    void theLongestTableNameFitsAPhone() {
+        String name = "customer_order_history_".repeat(3).substring(0, 64);
+        for (String path : List.of("topology", "nodes", "info", "partitions?live=true")) {
+            var response = api(path);
+            if (path.equals("nodes")) {
+                response.withObject("/counts/tables/default/under_replicated").put("data", 1);
+            }
+            String renamed = response.toString().replace("\"default\"", Page.quoted(name));
+            page.respond("/" + path.replace("?live=true", ""), new Page.Instead(200, renamed));
+        }
+        var moves = api("migrations");
+        moves.withArray("/migrations")
+                .addObject()
+                .put("id", 1)
+                .put("table", name)
+                .put("partition", 0)
+                .put("to", "n2");
+        stub("/migrations", moves);
+        var top = api("top");
+        top.putArray("keys").addObject().put("name", "k").put("table", name);
+        stub("/top", top);
+        stub("/slow-log", slowLogOf(List.of(name)));
+        stubOneKey(60_000);
+        openOnAPhone();
+        find(name, "");
+        page.await("['#attention', '#migrations-list', '#top-keys', '#slow-log-groups', '#tables-table']"
+                + ".every((place) => said(place).includes('" + name + "'))");
+        page.evaluate("['#slow-log-groups .key', '#keys-list .key', '.cell[data-subject*=customer]']"
+                + ".forEach((button) => one(button).click())");
+        page.await("innerWidth === 390 && document.documentElement.scrollWidth <= 390"
+                + " && all('.panel, .scroller').every((place) => place.scrollWidth <= place.clientWidth)");
+        for (String place : List.of("overview", "map", "migrations", "disk")) {
+            page.evaluate("one('#" + place + "').scrollIntoView({behavior: 'instant'})");
+            page.screenshot(Path.of("target", "phone-long-" + place + ".png"));
+        }
+    }
+
+    // ---- false alarms --------------------------------------------------------------------------------------------
+
+    /** Stubs the live state, in which all replicas on n3 report that they have failed. */
+    private void stubFailedReplicas(boolean areStarting) {
+        var live = api("partitions?live=true");
+        live.findParents("role").stream()
+                .filter(replica -> replica.path("node").asText().equals("n3"))
+                .forEach(replica -> replica.withObject("/state")
+                        .put("known", true)
+                        .put("failed", true)
+                        .put("starting", areStarting));
+        stub("/partitions", live);
+    }
+
+    @Test
+    void aReplicaThatStartsOrStopsHasNotFailed() {
+        stubFailedReplicas(true);
+        open();
+        page.await("said('#attention').includes(' with a replica that is starting')");
+        assertThat(page.text("#attention")).doesNotContain("failed");
+        assertThat(page.texts("#node-n3 .cell[data-flag='busy']")).isNotEmpty();
+
+        stubFailedReplicas(false);
+        page.await("said('#attention [data-kind=\"bad\"]').includes(' with a failed replica')");
+
+        var nodes = api("nodes");
+        nodes.withObject("/nodes/2").put("fault", "stopping").put("fault_message", "n3 is stopping");
+        stub("/nodes", nodes);
+        page.await("said('#attention').includes('n3 is stopping') && !said('#attention').includes('failed')");
+    }
+
+    @Test
+    void aNodeThatIsStoppedForMaintenanceIsNotDown() {
+        var nodes = api("nodes");
+        nodes.withObject("/nodes/2")
+                .put("state", "NODE_STATE_DOWN")
+                .put("fault", "stopping")
+                .putObject("maintenance")
+                .put("end_millis", System.currentTimeMillis());
+        stub("/nodes", nodes);
+        open();
+        page.await("said('#attention').includes('n3 is in planned maintenance')");
+        assertThat(page.texts("#nodes-table tr:last-child .state")).containsExactly("in maintenance");
+        assertThat(page.texts("#nodes-table .state[data-planned], #node-n3 .state[data-planned]"))
+                .containsExactly("in maintenance", "in maintenance");
+    }
+
+    // ---- stale data ----------------------------------------------------------------------------------------------
+
+    /** Whether each of these panels and tiles has a visible mark that begins with a text. */
+    private static String areMarked(String places, String text) {
+        return "all(" + Page.quoted(places) + ").map((place) => place.querySelector('.freshness'))"
+                + ".every((mark) => mark?.checkVisibility() && mark.textContent.startsWith('" + text + "'))";
+    }
+
+    @Test
+    void statisticsThatTimeOutAreMarkedAsStaleOrAsNotLoaded() {
+        page.respond("/slow-log", Page.Instead.SILENCE);
+        open();
+        page.await("said('[data-tile=\"Writes\"] b').endsWith('/s') && said('#top-summary') !== ''");
+        page.respond("/info", Page.Instead.SILENCE);
+        page.respond("/top", Page.Instead.SILENCE);
+        page.await(areMarked("#traffic, #nodes, #tables, #balance, #top", "stale, as of "), SLOW_LIMIT);
+        page.await(areMarked("[data-tile='Writes'], [data-tile='Stored']", "stale"));
+        page.await(areMarked("#slow-log", "failed to load"));
+        page.await("said('#connection-text') === 'partly stale'");
+        assertThat(page.text("#attention")).contains("Not up to date: ", "load and latency");
+        assertThat(page.text("[data-for='top']")).isEqualTo("no response within 5 s");
+        page.await("one('#map .freshness').hidden && one('[data-tile=\"Nodes up\"] .freshness').hidden", SLOW_LIMIT);
+        page.await("!said('#cluster-map').includes('writes')");
+        page.screenshot(Path.of("target", "stale.png"));
+
+        page.respondNothing();
+        // Resuming polls at once, without the backoff.
+        page.evaluate("(one('#pause').click(), one('#pause').click())");
+        page.await(
+                "one('#connection').dataset.state === 'live' && all('.freshness').every((mark) => mark.hidden)",
+                SLOW_LIMIT);
+    }
+
+    @Test
+    void aPausedPageSaysHowOldItIsAndKeepsTheWarningOfADeadNode() {
+        String everything = ".tile, .panel:not(#disk, #keys)";
+        open();
+        page.await("said('#slow-log-summary') !== '' && said('#top-summary') !== '' && said('#balancer') !== ''");
+        page.respond("", Page.Instead.REFUSAL);
+        page.await("!one('#lost').hidden");
+        page.evaluate("one('#pause').click()");
+        assertThat(page.text("#connection-text")).isEqualTo("paused, no connection");
+        assertThat(isSo("one('#lost').checkVisibility()")).isTrue();
+        assertThat(isSo("all('" + everything + "').every((place) => place.dataset.freshness !== 'current')"))
+                .isTrue();
+        page.await(areMarked("#map, #nodes, #tables", "stale, as of "));
+        page.size(390, 844, true);
+        page.screenshot(Path.of("target", "phone-paused-lost.png"));
+
+        page.respondNothing();
+        page.evaluate("one('#pause').click()");
+        Await.until("all is marked as paused", SLOW_LIMIT, () -> {
+            page.await("one('#connection').dataset.state === 'live'", SLOW_LIMIT);
+            page.evaluate("one('#pause').click()");
+            boolean isMarked = isSo(areMarked(everything, "paused"));
+            page.evaluate("one('#pause').click()");
+            return isMarked;
+        });
+    }
+
+    @Test
+    void aNodeThatIsNotReadySaysWhy() {
+        page.respond("/ready", new Page.Instead(500, "not ready: the node has not joined the <b>cluster\n"));
+        open();
+        page.await("said('#connection-text') === 'not ready'");
+        assertThat(page.texts("#attention [data-kind='bad']"))
+                .contains("This node is not ready: the node has not joined the <b>cluster");
+        page.respondNothing();
+        page.await("one('#connection').dataset.state === 'live' && !said('#attention').includes('ready')", SLOW_LIMIT);
+    }
+
+    @Test
+    void aPrimaryWithoutAQuorumIsNotShownAsHealthy() {
+        var nodes = api("nodes");
+        nodes.withObject("/nodes/1").put("state", "NODE_STATE_UNREACHABLE");
+        nodes.withObject("/nodes/2").put("state", "NODE_STATE_UNREACHABLE");
+        stub("/nodes", nodes);
+        open();
+        page.await("all('#node-n1 .cell').every((cell) => cell.dataset.flag === 'bad')");
+        page.evaluate("one('#node-n1 .cell').click()");
+        assertThat(page.text("#inspector dd")).isEqualTo("no quorum");
+    }
+
     // ---- errors and missing data ---------------------------------------------------------------------------------
 
     @Test
@@ -725,7 +1058,7 @@ class DashboardIT {
         page.respondNothing();
         page.type("a secret");
         page.press("Enter");
-        page.await("!one('#token-dialog').open && one('#connection').dataset.state === 'live'");
+        page.await("!one('#token-dialog').open && one('#connection').dataset.state === 'live'", SLOW_LIMIT);
         assertThat(page.sent())
                 .anyMatch(sent -> "Bearer a secret".equals(sent.headers().get("authorization")));
         assertThat(page.sent()).noneMatch(sent -> sent.url().contains("secret"));
@@ -784,7 +1117,7 @@ class DashboardIT {
         page.press("Enter");
         page.await(
                 "said('[data-for=\"slow-log\"]').includes('only administrators of all tables may see it (it lacks')");
-        page.await("one('#connection').dataset.state === 'live'");
+        page.await("one('#connection').dataset.state === 'live'", SLOW_LIMIT);
     }
 
     @Test
@@ -884,7 +1217,7 @@ class DashboardIT {
         assertThat(page.evaluate("all('#lost a').map((a) => a.href).join(' ')").asText())
                 .contains(pageOf(cluster.node(2)));
         cluster.restart(cluster.node(1));
-        page.await("one('#connection').dataset.state === 'live' && one('#lost').hidden");
+        page.await("one('#connection').dataset.state === 'live' && one('#lost').hidden", SLOW_LIMIT);
         page.await("said('[data-tile=\"Nodes up\"] b') === '3 of 3'", LOST_LIMIT);
     }
 

@@ -40,7 +40,13 @@ final class Page implements AutoCloseable {
     record Sent(String url, Map<String, String> headers) {}
 
     /** A response that replaces the node's. */
-    record Instead(int status, String body) {}
+    record Instead(int status, String body) {
+        /** The request gets no response, as from an overloaded node. */
+        static final Instead SILENCE = new Instead(0, "");
+
+        /** The connection is refused, as by a dead node. */
+        static final Instead REFUSAL = new Instead(-1, "");
+    }
 
     private final DevTools devTools;
     private final String session;
@@ -99,6 +105,12 @@ final class Page implements AutoCloseable {
         await("document.readyState === 'complete' && location.href.startsWith('" + url + "')");
     }
 
+    void reload() {
+        evaluate("window.isBeforeReload = true");
+        call("Page.reload", Map.of());
+        await("!window.isBeforeReload && document.readyState === 'complete'");
+    }
+
     void press(String... keys) {
         for (var key : keys) {
             var event = new HashMap<String, Object>(Map.of("key", key, "code", key));
@@ -116,10 +128,20 @@ final class Page implements AutoCloseable {
         call("Input.insertText", Map.of("text", text));
     }
 
-    void click(String selector) {
+    /** Scrolls to an element, and returns the point in its middle. */
+    private JsonNode reach(String selector) {
         evaluate("one(" + quoted(selector) + ").scrollIntoView({block: 'center', behavior: 'instant'})");
-        var middle = evaluate("(() => { const box = one(" + quoted(selector) + ").getBoundingClientRect();"
+        return evaluate("(() => { const box = one(" + quoted(selector) + ").getBoundingClientRect();"
                 + " return {x: box.left + box.width / 2, y: box.top + box.height / 2}; })()");
+    }
+
+    void tap(String selector) {
+        call("Input.dispatchTouchEvent", Map.of("type", "touchStart", "touchPoints", List.of(reach(selector))));
+        call("Input.dispatchTouchEvent", Map.of("type", "touchEnd", "touchPoints", List.of()));
+    }
+
+    void click(String selector) {
+        var middle = reach(selector);
         for (var type : List.of("mousePressed", "mouseReleased")) {
             call(
                     "Input.dispatchMouseEvent",
@@ -137,11 +159,12 @@ final class Page implements AutoCloseable {
         }
     }
 
-    /** @param phone emulates a mobile device, with twice the resolution */
+    /** @param phone emulates a mobile device, with a touch screen of twice the resolution */
     void size(int width, int height, boolean phone) {
         call(
                 "Emulation.setDeviceMetricsOverride",
                 Map.of("width", width, "height", height, "deviceScaleFactor", phone ? 2 : 1, "mobile", phone));
+        call("Emulation.setTouchEmulationEnabled", Map.of("enabled", phone));
     }
 
     /** Sets the color scheme that the system prefers: {@code light} or {@code dark}. */
@@ -224,7 +247,9 @@ final class Page implements AutoCloseable {
     /** From now on, requests whose path ends with {@code end} get this response and do not reach the node. */
     void respond(String end, Instead response) {
         instead.put(end, response);
-        call("Fetch.enable", Map.of("patterns", List.of(Map.of("urlPattern", "*/aitta/v1/*"))));
+        call(
+                "Fetch.enable",
+                Map.of("patterns", List.of(Map.of("urlPattern", "*/aitta/v1/*"), Map.of("urlPattern", "*/ready"))));
     }
 
     /** From now on, the node serves all requests again. */
@@ -242,7 +267,9 @@ final class Page implements AutoCloseable {
                 .findFirst();
         if (response.isEmpty()) {
             devTools.send(session, "Fetch.continueRequest", Map.of("requestId", id));
-        } else {
+        } else if (response.get().equals(Instead.REFUSAL)) {
+            devTools.send(session, "Fetch.failRequest", Map.of("requestId", id, "errorReason", "ConnectionRefused"));
+        } else if (!response.get().equals(Instead.SILENCE)) {
             var body = response.get().body().getBytes(StandardCharsets.UTF_8);
             devTools.send(
                     session,

@@ -47,6 +47,7 @@ public final class DashboardRoutes {
             "dom.js",
             "elements.js",
             "format.js",
+            "freshness.js",
             "keys.js",
             "map.js",
             "model.js",

@@ -1,5 +1,6 @@
 package io.aitta.api.scan;
 
+import java.util.Arrays;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -25,15 +26,18 @@ final class OrderedPage {
     private final int maxRows;
     private final int maxBytes;
     private final boolean reverse;
-    private final Comparator<ByteString> order;
+    private final Comparator<byte[]> order;
     private final Reservation memory;
 
-    /** The rows merged so far. The map is concurrent, because any thread may clear it when the client disconnects. */
-    private final ConcurrentSkipListMap<ByteString, Row> rows;
+    /**
+     * The rows merged so far, by their keys as arrays, which compare several times as fast. The map is concurrent, because any
+     * thread may clear it when the client disconnects.
+     */
+    private final ConcurrentSkipListMap<byte[], Row> rows;
 
     /** The last key that the merged page covers; null as long as no rows are known to follow the page. */
     @GuardedBy("this")
-    private @Nullable ByteString last;
+    private byte @Nullable [] last;
 
     @GuardedBy("this")
     private long bytes;
@@ -45,7 +49,7 @@ final class OrderedPage {
         this.maxBytes = maxBytes;
         this.reverse = reverse;
         this.memory = memory;
-        var ascending = ByteString.unsignedLexicographicalComparator();
+        Comparator<byte[]> ascending = Arrays::compareUnsigned;
         order = reverse ? ascending.reversed() : ascending;
         rows = new ConcurrentSkipListMap<>(order);
     }
@@ -68,26 +72,32 @@ final class OrderedPage {
 
     /** Narrows a span to the keys that can still be on the merged page: those up to {@link #last}. */
     synchronized KeySpan narrow(KeySpan span) {
-        return last == null ? span : span.upTo(last, reverse);
+        return last == null ? span : span.upTo(ByteString.copyFrom(last), reverse);
     }
 
     synchronized void add(Page page) {
-        if (page.next() != null && !isBeyond(page.next())) {
-            last = page.next();
+        byte[] next = page.next() == null ? null : page.next().toByteArray();
+        if (next != null && !isBeyond(next)) {
+            last = next;
         }
         for (Row row : page.rows()) {
-            rows.put(row.key(), row);
+            byte[] key = row.key().toByteArray();
+            if (isBeyond(key)) {
+                break;
+            }
+            rows.put(key, row);
             bytes += row.bytes();
         }
-        for (Row row : rows.descendingMap().values()) {
-            if (!isBeyond(row.key())) {
+        for (var entry = rows.lastEntry(); entry != null; entry = rows.lastEntry()) {
+            Row row = entry.getValue();
+            if (!isBeyond(entry.getKey())) {
                 boolean needsOwnPage = row.isLarge() && rows.size() > 1;
                 if (rows.size() <= maxRows && bytes - row.bytes() < maxBytes && !needsOwnPage) {
                     break;
                 }
-                last = rows.lowerKey(row.key());
+                last = rows.lowerKey(entry.getKey());
             }
-            rows.remove(row.key());
+            rows.remove(entry.getKey());
             bytes -= row.bytes();
         }
         charge(bytes + (long) rows.size() * ScanService.ENTRY_OVERHEAD_BYTES);
@@ -95,12 +105,12 @@ final class OrderedPage {
     }
 
     @GuardedBy("this")
-    private boolean isBeyond(ByteString key) {
+    private boolean isBeyond(byte[] key) {
         return last != null && order.compare(key, last) > 0;
     }
 
     synchronized Page finish() {
-        var page = new Page(List.copyOf(rows.values()), last);
+        var page = new Page(List.copyOf(rows.values()), last == null ? null : ByteString.copyFrom(last));
         rows.clear();
         charge(0);
         return page;

@@ -1,5 +1,6 @@
 package io.aitta.platform.metrics;
 
+import java.lang.management.ThreadMXBean;
 import com.sun.management.OperatingSystemMXBean;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -27,6 +28,9 @@ public final class ProcessResources {
     public record Resident(long bytes, long peakBytes) {}
 
     public record CpuTime(BigDecimal userSeconds, BigDecimal systemSeconds) {}
+
+    /** Looking this up costs more than reading a thread's CPU time. */
+    private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
     private ProcessResources() {}
 
@@ -63,7 +67,7 @@ public final class ProcessResources {
 
     /** The CPU time of the calling thread; a constant if the JVM does not measure it. */
     public static long threadCpuNanos() {
-        return ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+        return THREADS.getCurrentThreadCpuTime();
     }
 
     public static Optional<CpuTime> cpuTime() {

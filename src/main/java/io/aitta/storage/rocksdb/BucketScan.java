@@ -1,20 +1,32 @@
 package io.aitta.storage.rocksdb;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.PriorityQueue;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 
 /**
- * Moves a {@link RowSnapshot} over the selected rows of one type, which are sorted only within each bucket. An
- * unordered scan goes bucket by bucket, and takes one seek for each bucket. A scan in key order merges the buckets,
- * which takes another seek for most rows.
+ * Iterates over the selected rows of one type, which are sorted only within each bucket. An unordered scan goes bucket by
+ * bucket, and takes one seek for each bucket. A scan in key order merges the buckets. Returning to a bucket takes another
+ * seek, so a large page {@linkplain #readAhead reads ahead} in each bucket.
  */
 final class BucketScan {
+    /** A larger row is not read ahead, because copying it in vain costs more than a seek. */
+    private static final int MAX_BYTES_OF_ROW_AHEAD = 2 << 10;
+
+    /** @param value null if this is the last row that was read from its bucket, so that the snapshot must return to it */
+    @SuppressWarnings("ArrayRecordComponent") // Heads are never compared for equality.
+    private record Head(byte[] key, byte @Nullable [] value) {}
+
+    private static final Comparator<Head> ASCENDING = (a, b) -> RowLayout.ORDER_ACROSS_BUCKETS.compare(a.key, b.key);
+
     private final RowSnapshot rows;
     private final boolean ordered;
     private final boolean reverse;
@@ -25,8 +37,8 @@ final class BucketScan {
 
     private final byte[] end;
 
-    /** In a merge, the next row key of each bucket other than the current one. */
-    private final PriorityQueue<byte[]> heads;
+    /** The rows after {@link #current} that were read from the buckets entered so far. */
+    private final PriorityQueue<Head> heads;
 
     /** The first bucket that has not been entered yet. */
     private int nextBucket;
@@ -34,7 +46,11 @@ final class BucketScan {
     /** Where an unordered scan enters {@link #nextBucket}, if it continues there; otherwise {@link #start}. */
     private byte[] entry;
 
-    private boolean isPositioned;
+    /** Null before the first row and after the last. */
+    private @Nullable Head current;
+
+    private int rowsAhead;
+    private int bytesAhead;
 
     /** @param after the row key after which to continue, in the order of the scan; null to start at the beginning */
     BucketScan(RowSnapshot rows, byte type, Selection selection, byte @Nullable [] after) {
@@ -42,7 +58,7 @@ final class BucketScan {
         ordered = selection.ordered();
         reverse = selection.reverse();
         heads = new PriorityQueue<>(
-                reverse ? RowLayout.ORDER_ACROSS_BUCKETS.reversed() : RowLayout.ORDER_ACROSS_BUCKETS);
+                reverse ? ASCENDING.reversed() : ASCENDING);
         var owned = SlotRanges.of(rows.applyState());
         nextBucket = Math.max(owned.firstBucket(), selection.slots().firstBucket());
         lastBucket = Math.min(owned.lastBucket(), selection.slots().lastBucket());
@@ -62,51 +78,30 @@ final class BucketScan {
         }
     }
 
+    /** Makes a merge read each bucket's share of a page after one seek. Call it before {@link #next}. */
+    void readAhead(int pageRows, int pageBytes) {
+        int buckets = lastBucket - nextBucket + 1;
+        if (ordered && buckets > 1) {
+            rowsAhead = pageRows / buckets;
+            bytesAhead = pageBytes / buckets;
+        }
+    }
+
     int lastBucket() {
         return lastBucket;
     }
 
-    /** Moves to the next row. Must not be called again once it has returned false. */
+    /**
+     * Moves to the next row; false at the end. An unordered scan leaves the snapshot at that row. The caller may move the
+     * snapshot elsewhere between calls.
+     */
     boolean next() throws RocksDBException {
-        if (isPositioned && reverse) {
-            rows.previous();
-        } else if (isPositioned) {
-            rows.next();
+        if (current != null && current.value == null) {
+            returnToCurrent();
+            step();
+            addHeads();
         }
-        boolean isAtRow = isPositioned && isInSpan();
-        isPositioned = true;
-        if (!ordered) {
-            return isAtRow || enterNextBucket();
-        }
-        byte[] current = isAtRow ? rows.rowKey() : null;
-        if (current != null) {
-            heads.add(current);
-        }
-        while (nextBucket <= lastBucket) {
-            current = enterNextBucket() ? rows.rowKey() : null;
-            if (current != null) {
-                heads.add(current);
-            }
-        }
-        byte[] first = heads.poll();
-        if (first != null && first != current) {
-            returnTo(first);
-        }
-        return first != null && rows.isAtRow();
-    }
-
-    /** Moves the snapshot to a row of this scan again, after other seeks. */
-    void returnTo(byte[] rowKey) throws RocksDBException {
-        int bucket = RowLayout.bucketOf(rowKey);
-        if (reverse) {
-            rows.seekLast(in(bucket, start), RowLayout.after(rowKey));
-        } else {
-            rows.seekFirst(rowKey, in(bucket, end));
-        }
-    }
-
-    private boolean enterNextBucket() throws RocksDBException {
-        while (nextBucket <= lastBucket) {
+        while (nextBucket <= lastBucket && (ordered || heads.isEmpty())) {
             int bucket = nextBucket++;
             if (reverse) {
                 rows.seekLast(in(bucket, start), in(bucket, end));
@@ -114,11 +109,64 @@ final class BucketScan {
                 rows.seekFirst(in(bucket, entry), in(bucket, end));
             }
             entry = start;
-            if (isInSpan()) {
-                return true;
-            }
+            addHeads();
         }
-        return false;
+        current = heads.poll();
+        return current != null;
+    }
+
+    byte[] rowKey() {
+        return requireNonNull(current).key;
+    }
+
+    byte[] value() throws RocksDBException {
+        byte[] value = requireNonNull(current).value;
+        return value != null ? value : returnToCurrent().value();
+    }
+
+    int valueLength() throws RocksDBException {
+        byte[] value = requireNonNull(current).value;
+        return value != null ? value.length : returnToCurrent().valueLength();
+    }
+
+    /** Adds the rows from the snapshot's position on, as far as the scan reads ahead. */
+    private void addHeads() throws RocksDBException {
+        for (int read = 0, bytes = 0; isInSpan(); read++) {
+            byte[] key = rows.rowKey();
+            if (read == rowsAhead || bytes >= bytesAhead || rows.valueLength() > MAX_BYTES_OF_ROW_AHEAD) {
+                heads.add(new Head(key, null));
+                return;
+            }
+            byte[] value = rows.value();
+            heads.add(new Head(key, value));
+            bytes += key.length + value.length;
+            step();
+        }
+    }
+
+    private void step() {
+        if (reverse) {
+            rows.previous();
+        } else {
+            rows.next();
+        }
+    }
+
+    private RowSnapshot returnToCurrent() throws RocksDBException {
+        byte[] key = rowKey();
+        if (!rows.isStillAt(key)) {
+            int bucket = RowLayout.bucketOf(key);
+            if (reverse) {
+                rows.seekLast(in(bucket, start), RowLayout.after(key));
+            } else {
+                rows.seekFirst(key, in(bucket, end));
+            }
+            if (!rows.isAtRow()) {
+                throw StoreException.corrupt("a row has vanished from a snapshot");
+            }
+            current = new Head(rows.rowKey(), null);
+        }
+        return rows;
     }
 
     private static byte[] in(int bucket, byte[] bound) {

@@ -80,6 +80,7 @@ final class RocksView implements ReplicaStore.View {
                         OrderedIndex.select(selection),
                         after == null ? null : OrderedIndex.row(after))
                 : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
+        scan.readAhead(maxRows, maxBytes);
         return guard.call("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
@@ -89,14 +90,14 @@ final class RocksView implements ReplicaStore.View {
             long countedBytes = 0;
             ByteString last = null;
             while (scan.next()) {
-                var key = RowLayout.keyIn(snapshot.rowKey());
+                var key = RowLayout.keyIn(scan.rowKey());
                 boolean isFull = rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes;
                 if (isFull || skipped == MAX_SKIPPED_ROWS || readBytes >= READ_BYTES) {
                     return new ReplicaStore.Page(rows, last, countedKeys, countedBytes);
                 }
                 // The value of a filtered-out key still counts as read, but need not be copied.
-                var row = wanted.test(key) && !LeaseKeys.isHidden(key, selection.span()) ? snapshot.value() : null;
-                readBytes += row == null ? snapshot.valueLength() : row.length;
+                var row = wanted.test(key) && !LeaseKeys.isHidden(key, selection.span()) ? scan.value() : null;
+                readBytes += row == null ? scan.valueLength() : row.length;
                 var stored = row == null ? null : Rows.parse(StoredValue.parser(), row);
                 if (stored == null || Expiry.isExpired(stored, nowMillis)) {
                     skipped++;
@@ -111,9 +112,7 @@ final class RocksView implements ReplicaStore.View {
                     }
                     var value = Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
                     if (hasValue && Chunks.isChunked(stored)) {
-                        byte[] header = snapshot.rowKey();
                         value = assembled(key, stored);
-                        scan.returnTo(header);
                         readBytes += value.bytes().length;
                     }
                     rows.add(new ReplicaStore.Row(key, value));

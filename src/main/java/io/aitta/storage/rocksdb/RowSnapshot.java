@@ -39,12 +39,19 @@ final class RowSnapshot implements AutoCloseable {
     private static final class Bound {
         final ByteBuffer bytes = ByteBuffer.allocateDirect(RowKeys.DATA_ID_BYTES + MAX_BOUND_BYTES);
         final DirectSlice slice = new DirectSlice(bytes, 0);
+        private int length;
 
         /** A longer key is cut off, which moves the bound down. */
         void set(byte[] key) {
-            int length = Math.min(key.length, bytes.capacity());
+            setLength(Math.min(key.length, bytes.capacity()));
             bytes.put(0, key, 0, length);
-            slice.setLength(length);
+        }
+
+        void setLength(int newLength) {
+            if (newLength != length) {
+                length = newLength;
+                slice.setLength(length);
+            }
         }
     }
 
@@ -180,7 +187,7 @@ final class RowSnapshot implements AutoCloseable {
     /** Moves to the first row of {@code [from, to)}. If {@code to} is long, iteration may continue beyond it. */
     void seekFirst(byte[] from, byte[] to) {
         endAt(to);
-        lower.slice.setLength(0);
+        lower.setLength(0);
         rows.seek(RowKeys.row(applyState.getDataId(), from));
         key = null;
     }
@@ -252,6 +259,11 @@ final class RowSnapshot implements AutoCloseable {
             key = RocksRows.key(rows, buffer);
         }
         return key;
+    }
+
+    /** Whether the snapshot has not moved since {@link #rowKey} returned this very array. */
+    boolean isStillAt(byte[] rowKey) {
+        return key == rowKey;
     }
 
     byte[] value() {

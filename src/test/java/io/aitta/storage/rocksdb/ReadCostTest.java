@@ -3,6 +3,8 @@ package io.aitta.storage.rocksdb;
 import static io.aitta.storage.rocksdb.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.SlotRange;
+import java.nio.charset.StandardCharsets;
 import io.aitta.Await;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
@@ -131,6 +133,21 @@ class ReadCostTest {
         }
         assertThat(removedRowsLookedAt()).isZero();
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isOne();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"ASCENDING", "DESCENDING"})
+    void aLargePageInKeyOrderTakesFarFewerSeeksThanItHasRows(Selection.Mode mode) {
+        var keys = IntStream.range(10_000, 20_000).mapToObj(i -> "k" + i).toList();
+        Writes.apply(replica, keys.stream().map(key -> Writes.set(key, key)).toArray(byte[][]::new));
+        var selection = new Selection(KeySpan.ofPrefix(utf8("k")), SlotRange.ALL, mode);
+        try (var view = replica.view()) {
+            engine.db().getPerfContext().reset();
+            assertThat(view.scan(selection, null, key -> true, 4_000, 1 << 20, false, 1).rows())
+                    .map(row -> new String(row.value().bytes(), StandardCharsets.UTF_8))
+                    .isEqualTo((selection.reverse() ? keys.reversed() : keys).subList(0, 4_000));
+        }
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(256L, 600L);
     }
 
     /** The store times one read in 16 with the same counters. If that reset or disabled them, the other tests would be void. */

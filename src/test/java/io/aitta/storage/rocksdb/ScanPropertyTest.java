@@ -67,8 +67,8 @@ class ScanPropertyTest {
             @ForAll("spans") KeySpan bounds,
             @ForAll("keys") ByteString start,
             @ForAll boolean fromTheBeginning,
-            @ForAll @IntRange(min = 1, max = 5) int maxRows,
-            @ForAll @IntRange(min = 1, max = 12) int maxBytes,
+            @ForAll("pageRows") int maxRows,
+            @ForAll("pageBytes") int maxBytes,
             @ForAll @IntRange(max = 3) int unwanted,
             @ForAll boolean keysOnly,
             @ForAll("modes") Mode mode,
@@ -145,6 +145,17 @@ class ScanPropertyTest {
         return ByteString.copyFrom(value.bytes());
     }
 
+    /** A merge reads ahead only if a page may have more rows and bytes than there are buckets. */
+    @Provide
+    Arbitrary<Integer> pageRows() {
+        return Arbitraries.of(1, 2, 3, 5, 256, 512, 8192);
+    }
+
+    @Provide
+    Arbitrary<Integer> pageBytes() {
+        return Arbitraries.of(1, 5, 12, 256, 20_000, 1 << 20);
+    }
+
     @Provide
     Arbitrary<Mode> modes() {
         return Arbitraries.of(Mode.BY_BUCKET, Mode.ASCENDING, Mode.DESCENDING, Mode.COUNTING);
@@ -158,7 +169,9 @@ class ScanPropertyTest {
                 .array(byte[].class)
                 .ofMinSize(1)
                 .ofMaxSize(3)
-                .map(ByteString::copyFrom);
+                .map(ByteString::copyFrom)
+                // Keys with a hash tag share a bucket.
+                .flatMap(key -> Arbitraries.of("", "{a}", "{b}").map(tag -> key.concat(ByteString.copyFromUtf8(tag))));
     }
 
     @Provide

@@ -10,6 +10,7 @@ import com.google.protobuf.Message;
 import io.aitta.api.Call;
 import io.aitta.api.ProtoOptions;
 import io.aitta.api.grpc.RpcPermission;
+import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
@@ -98,22 +99,30 @@ public record ApiRoute(
             case PUT -> http.getPut();
             case DELETE -> http.getDelete();
         };
-        var need = switch (access.getRole()) {
-            case ROLE_ANY_TOKEN, ROLE_MONITOR -> HttpGuard.RequiredPermission.READ;
-            case ROLE_READ_ONLY -> HttpGuard.RequiredPermission.READ_DATA;
-            case ROLE_READ_WRITE -> HttpGuard.RequiredPermission.WRITE_DATA;
-            default -> HttpGuard.RequiredPermission.READ_AS_ADMIN;
-        };
         return new ApiRoute(
                 rpc,
                 method,
                 path.substring(ApiServer.PREFIX.length()).replace("{key=**}", KEY),
-                method == Method.GET || need == HttpGuard.RequiredPermission.WRITE_DATA
-                        ? need
-                        : HttpGuard.RequiredPermission.CHANGE,
+                need(rpc, method, access.getRole()),
                 new RpcPermission(rpc),
                 access.getTable(),
                 calls);
+    }
+
+    /** A read of keys may be a POST, because its request is too large for a URL. Any other POST is a command. */
+    private static HttpGuard.RequiredPermission need(MethodDescriptor rpc, Method method, Access.Role role) {
+        if (role == Access.Role.ROLE_READ_WRITE) {
+            return HttpGuard.RequiredPermission.WRITE_DATA;
+        } else if (isForData(rpc)) {
+            return HttpGuard.RequiredPermission.READ_DATA;
+        } else if (method != Method.GET) {
+            return HttpGuard.RequiredPermission.CHANGE;
+        }
+        return switch (role) {
+            case ROLE_ANY_TOKEN, ROLE_MONITOR -> HttpGuard.RequiredPermission.READ;
+            case ROLE_READ_ONLY -> HttpGuard.RequiredPermission.READ_DATA;
+            default -> HttpGuard.RequiredPermission.READ_AS_ADMIN;
+        };
     }
 
     /** The unique name of the operation, such as {@code DrainNode}. */
@@ -143,6 +152,10 @@ public record ApiRoute(
 
     /** Whether the route belongs to the {@code Kv} service, and not to administration. */
     boolean isForData() {
+        return isForData(rpc);
+    }
+
+    private static boolean isForData(MethodDescriptor rpc) {
         return rpc.getFile().equals(KvProto.getDescriptor());
     }
 

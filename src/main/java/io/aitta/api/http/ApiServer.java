@@ -59,7 +59,7 @@ import org.slf4j.LoggerFactory;
  * or the error ({@link ApiException}) to JSON. The JSON uses the field names of the .proto file and includes fields
  * with default values. 64-bit numbers are strings, as usual in protobuf's JSON.
  *
- * <p>Requests for a key carry raw bytes ({@link KeyCodec}). Like those at the other ports, they and transactions pass
+ * <p>Requests for a key carry raw bytes ({@link KeyCodec}). Like those at the other ports, they and the other requests for data pass
  * {@link AdmissionControl} and are counted in the metrics. Administration is exempt, so that it works on an overloaded
  * node. Thread-safe.
  */
@@ -204,10 +204,7 @@ final class ApiServer {
         requireJson(request);
         if (found.route.method() != ApiRoute.Method.GET
                 && request.getHeader(KeyCodec.IDEMPOTENCY_KEY.name()).isPresent()) {
-            throw ApiException.inField(
-                    ErrorReason.BAD_REQUEST_ID,
-                    KeyCodec.IDEMPOTENCY_KEY.name(),
-                    "only writes of keys and transactions remember an Idempotency-Key; send this request without it");
+            throw needlessIdempotencyKey();
         }
         return bodies.read(request, MAX_BODY_BYTES, timeout, BODY_TOO_LARGE)
                 .thenApply(body ->
@@ -218,6 +215,13 @@ final class ApiServer {
                         .thenApply(reply -> done(Optional.of(message), json(reply)))
                         .exceptionally(failure -> failed(Optional.of(message), failure)))
                 .exceptionally(failure -> failed(Optional.empty(), failure));
+    }
+
+    private static ApiException needlessIdempotencyKey() {
+        return ApiException.inField(
+                ErrorReason.BAD_REQUEST_ID,
+                KeyCodec.IDEMPOTENCY_KEY.name(),
+                "only writes of keys and transactions remember an Idempotency-Key; send this request without it");
     }
 
     private static void requireJson(HttpRequest request) {
@@ -298,6 +302,9 @@ final class ApiServer {
                     "Idempotency-Key must be " + KeyCodec.IDEMPOTENCY_KEY.description());
         }
         var field = message.getDescriptorForType().findFieldByName("header");
+        if (field == null) {
+            throw needlessIdempotencyKey();
+        }
         var header = RequestHeader.newBuilder().mergeFrom((Message) message.getField(field));
         return message.toBuilder()
                 .setField(field, header.setRequestId(id).build())

@@ -37,7 +37,7 @@ record JsonCodec(ApiRoute route, List<String> variables, List<Pair<String, Strin
     public ApiException bodyTooLarge() {
         return ApiException.of(
                 ErrorReason.REQUEST_TOO_LARGE,
-                "the body is larger than " + MAX_BODY_BYTES + " bytes; send a larger transaction by gRPC");
+                "the body is larger than " + MAX_BODY_BYTES + " bytes; send a larger request by gRPC");
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import com.google.common.io.BaseEncoding;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -53,6 +54,10 @@ final class KeyCodec implements DataCodec {
     private static final Parameter CONSISTENCY = new Parameter("query", "consistency", "strong or eventual");
     private static final Parameter MAX_STALENESS =
             new Parameter("query", "max_staleness_millis", "a number of milliseconds above zero");
+    private static final Parameter SNAPSHOT = new Parameter(
+            "query", "snapshot", "a snapshot in base64, as POST /tables/{table}/snapshots has returned it");
+    private static final Parameter LEASE =
+            new Parameter("query", "lease", "the id of a lease, as POST /tables/{table}/leases has returned it");
     static final Parameter IDEMPOTENCY_KEY = new Parameter(
             "header",
             "Idempotency-Key",
@@ -119,8 +124,8 @@ final class KeyCodec implements DataCodec {
     /** The optional parameters that a method accepts. */
     static List<Parameter> parameters(Method method) {
         return switch (method) {
-            case GET -> List.of(CONSISTENCY, MAX_STALENESS, IF_MATCH, IF_NONE_MATCH);
-            case PUT -> List.of(TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
+            case GET -> List.of(CONSISTENCY, MAX_STALENESS, SNAPSHOT, IF_MATCH, IF_NONE_MATCH);
+            case PUT -> List.of(TTL, LEASE, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
             default -> List.of(IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
         };
     }
@@ -192,6 +197,7 @@ final class KeyCodec implements DataCodec {
         if (method == Method.PUT) {
             var set = SetRequest.newBuilder().setTable(table).setKey(key).setValue(body);
             value(TTL).map(KeyCodec::ttlMillis).ifPresent(set::setTimeToLiveMillis);
+            value(LEASE).map(KeyCodec::lease).ifPresent(set::setLease);
             condition().ifPresent(set::setCondition);
             return set.build();
         }
@@ -206,6 +212,9 @@ final class KeyCodec implements DataCodec {
         var get = GetRequest.newBuilder().setTable(table).setKey(key);
         value(CONSISTENCY).map(KeyCodec::consistency).ifPresent(get::setConsistency);
         value(MAX_STALENESS).map(KeyCodec::stalenessMillis).ifPresent(get::setMaxStalenessMillis);
+        value(SNAPSHOT)
+                .map(KeyCodec::snapshot)
+                .ifPresent(snapshot -> get.getHeaderBuilder().setSnapshot(snapshot));
         return get.build();
     }
 
@@ -248,6 +257,23 @@ final class KeyCodec implements DataCodec {
             throw invalid(ErrorReason.BAD_CONSISTENCY, MAX_STALENESS);
         }
         return Long.parseLong(text);
+    }
+
+    /** An empty parameter, such as an unset variable of a shell, must not write a key that never vanishes. */
+    private static String lease(String text) {
+        if (text.isEmpty()) {
+            throw invalid(ErrorReason.BAD_LEASE, LEASE);
+        }
+        return text;
+    }
+
+    /** Accepts both alphabets of base64. A plus sign that was not percent-encoded arrives as a space. */
+    private static ByteString snapshot(String text) {
+        String standard = text.replace(' ', '+').replace('-', '+').replace('_', '/');
+        if (standard.replace("=", "").isEmpty() || !BaseEncoding.base64().canDecode(standard)) {
+            throw invalid(ErrorReason.BAD_SNAPSHOT, SNAPSHOT);
+        }
+        return ByteString.copyFrom(BaseEncoding.base64().decode(standard));
     }
 
     private static ApiException invalid(ErrorReason reason, Parameter parameter) {

@@ -1,6 +1,5 @@
 package io.aitta.api.scan;
 
-import java.util.Arrays;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
@@ -9,6 +8,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ConcurrentSkipListMap;

@@ -57,8 +57,7 @@ final class BucketScan {
         this.rows = rows;
         ordered = selection.ordered();
         reverse = selection.reverse();
-        heads = new PriorityQueue<>(
-                reverse ? ASCENDING.reversed() : ASCENDING);
+        heads = new PriorityQueue<>(reverse ? ASCENDING.reversed() : ASCENDING);
         var owned = SlotRanges.of(rows.applyState());
         nextBucket = Math.max(owned.firstBucket(), selection.slots().firstBucket());
         lastBucket = Math.min(owned.lastBucket(), selection.slots().lastBucket());

@@ -2,6 +2,7 @@ package io.aitta.api.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -27,6 +28,18 @@ record KeyClient(InetSocketAddress address, String table) {
     record Response(int status, HttpHeaders headers, byte[] body) {
         String text() {
             return new String(body, StandardCharsets.UTF_8);
+        }
+
+        /** A member of the JSON body, by a JSON pointer such as {@code /entries/0/key}. */
+        String at(String pointer) {
+            try {
+                return new ObjectMapper()
+                        .readTree(assertStatus(200).body)
+                        .requiredAt(pointer)
+                        .asText();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
         }
 
         /** Null if the header is missing. */
@@ -58,11 +71,18 @@ record KeyClient(InetSocketAddress address, String table) {
         return send("DELETE", path(key), BodyPublishers.noBody(), headers);
     }
 
-    /** @param json with single quotes in the place of double quotes */
     Response transaction(String json, String... headers) {
+        return post("transaction", json, headers);
+    }
+
+    /**
+     * @param route the path below the table
+     * @param json with single quotes in the place of double quotes
+     */
+    Response post(String route, String json, String... headers) {
         return send(
                 "POST",
-                "/aitta/v1/tables/" + table + "/transaction",
+                "/aitta/v1/tables/" + table + "/" + route,
                 BodyPublishers.ofString(json.replace('\'', '"')),
                 Stream.concat(Stream.of("Content-Type", "application/json"), Stream.of(headers))
                         .toArray(String[]::new));

@@ -112,6 +112,16 @@ class KeysOverHttpProtectionTest {
         orders.transaction(READ_K, AUTH, bearer(WRITER)).assertStatus(200);
         orders.transaction(READ_K, AUTH, bearer(READER)).assertError(403, "PERMISSION_DENIED");
         orders.transaction(READ_K).assertError(401, "NO_TOKEN");
+        for (String read : List.of("multi-get", "scan", "count")) {
+            String body = read.equals("multi-get") ? "{'keys':['aw==']}" : "{'range':{'prefix':'aw=='}}";
+            orders.post(read, body, AUTH, bearer(READER)).assertStatus(200);
+            orders.post(read, body).assertError(401, "NO_TOKEN");
+            new KeyClient(orders.address(), "default")
+                    .post(read, body, AUTH, bearer(READER))
+                    .assertError(403, "PERMISSION_DENIED");
+        }
+        orders.post("snapshots/close", "{}").assertError(401, "NO_TOKEN");
+        orders.post("leases", "{'lease_millis':1000}", AUTH, bearer(READER)).assertError(403, "PERMISSION_DENIED");
 
         var other = new KeyClient(orders.address(), "default");
         other.get("k?table=orders", AUTH, bearer(WRITER)).assertError(403, "PERMISSION_DENIED");

@@ -7,6 +7,7 @@ import io.aitta.client.AittaTable;
 import io.aitta.testkit.AittaExtension;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeAll;
@@ -69,6 +70,64 @@ class KeysOverHttpTest {
                 + "{'delete':{'key':'YQ=='}},{'increment':{'key':'Yg==','amount':1}}]}");
         rejected.assertError(409, "NOT_A_NUMBER");
         assertThat(http.get("a").text() + " " + http.get("b").text()).isEqualTo("70 30");
+    }
+
+    /** In base64, "dir" is ZGly, "dir1" is ZGlyMQ==, and so on. */
+    @Test
+    void aRangeIsReadPageByPageAndCounted() {
+        table.multiSet(Map.of("dir1", "1", "dir2", "2", "dir3", "3")).await();
+        String scan = "{'range':{'prefix':'ZGly'},'reverse':true,'limit':2,'cursor':'%s'}";
+
+        var first = http.post("scan", scan.formatted(""));
+        assertThat(first.at("/entries/0/key") + first.at("/entries/1/key")).isEqualTo("ZGlyMw==" + "ZGlyMg==");
+        var second = http.post("scan", scan.formatted(first.at("/cursor")));
+        assertThat(second.at("/entries/0/key")).isEqualTo("ZGlyMQ==");
+        assertThat(second.at("/cursor")).isEmpty();
+
+        assertThat(http.post("count", "{'range':{'prefix':'ZGly'},'exact':true}")
+                        .at("/keys"))
+                .isEqualTo("3");
+        assertThat(http.post("multi-get", "{'keys':['ZGlyMw==','ZGly']}")
+                        .assertStatus(200)
+                        .text())
+                .containsSubsequence("\"value\":\"Mw==\"", "\"found\":false");
+        http.post("scan", "{'cursor':'ZGly'}").assertError(400, "BAD_CURSOR");
+    }
+
+    @Test
+    void aKeyCanBeReadAtASnapshotUntilThatIsClosed() {
+        http.put("old", "before").assertStatus(204);
+        String snapshot = http.post("snapshots", "{}").at("/snapshot");
+        http.put("old", "after").assertStatus(204);
+
+        for (String text :
+                List.of(snapshot, snapshot.replace('+', '-').replace('/', '_').replace("=", ""))) {
+            assertThat(http.get("old?snapshot=" + text).text()).isEqualTo("before");
+        }
+        String scan = "{'header':{'snapshot':'" + snapshot + "'},'range':{'prefix':'b2xk'}}";
+        assertThat(http.post("scan", scan).at("/entries/0/value")).isEqualTo("YmVmb3Jl");
+        http.get("old?snapshot=").assertError(400, "BAD_SNAPSHOT");
+        http.get("old?snapshot=*").assertError(400, "BAD_SNAPSHOT");
+
+        http.post("snapshots/close", "{'snapshot':'" + snapshot + "'}").assertStatus(200);
+        http.get("old?snapshot=" + snapshot).assertError(409, "SNAPSHOT_EXPIRED");
+    }
+
+    @Test
+    void aKeyVanishesWithItsLease() {
+        String lease = http.post("leases", "{'lease_millis':600000}").at("/lease");
+        http.put("leased?lease=" + lease, "v").assertStatus(204);
+        assertThat(http.post("leases/" + lease + "/keep-alive", "").at("/alive"))
+                .isEqualTo("true");
+
+        http.post("leases/" + lease + "/revoke", "").assertStatus(200);
+
+        assertThat(http.post("leases/" + lease + "/keep-alive", "").at("/alive"))
+                .isEqualTo("false");
+        http.put("leased?lease=" + lease, "v").assertError(404, "LEASE_NOT_FOUND");
+        http.put("leased?lease=", "v").assertError(400, "BAD_LEASE");
+        http.get("leased").assertError(404, "KEY_NOT_FOUND");
+        http.post("leases", "{'lease_millis':600000}", "Idempotency-Key", "k").assertError(400, "BAD_REQUEST_ID");
     }
 
     @Test

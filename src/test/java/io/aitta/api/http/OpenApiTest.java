@@ -110,12 +110,20 @@ class OpenApiTest {
                         "key",
                         "consistency",
                         "max_staleness_millis",
+                        "snapshot",
                         "If-Match",
                         "If-None-Match",
                         "timeout_millis");
         assertThat(key.at("/put/parameters").findValuesAsText("name"))
                 .containsExactly(
-                        "table", "key", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "timeout_millis");
+                        "table",
+                        "key",
+                        "ttl",
+                        "lease",
+                        "If-Match",
+                        "If-None-Match",
+                        "Idempotency-Key",
+                        "timeout_millis");
         assertThat(names(key.at("/get/responses/200/content"))).containsExactly("application/octet-stream");
         assertThat(names(key.at("/put/requestBody/content"))).containsExactly("application/octet-stream");
         assertThat(names(key.at("/delete/responses"))).containsExactly("204", "404", "412", "504", "default");

@@ -3,10 +3,9 @@ package io.aitta.storage.rocksdb;
 import static io.aitta.storage.rocksdb.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.SlotRange;
-import java.nio.charset.StandardCharsets;
 import io.aitta.Await;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
@@ -17,6 +16,7 @@ import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.commands.Replies;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
@@ -143,7 +143,8 @@ class ReadCostTest {
         var selection = new Selection(KeySpan.ofPrefix(utf8("k")), SlotRange.ALL, mode);
         try (var view = replica.view()) {
             engine.db().getPerfContext().reset();
-            assertThat(view.scan(selection, null, key -> true, 4_000, 1 << 20, false, 1).rows())
+            assertThat(view.scan(selection, null, key -> true, 4_000, 1 << 20, false, 1)
+                            .rows())
                     .map(row -> new String(row.value().bytes(), StandardCharsets.UTF_8))
                     .isEqualTo((selection.reverse() ? keys.reversed() : keys).subList(0, 4_000));
         }

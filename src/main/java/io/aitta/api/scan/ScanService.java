@@ -55,7 +55,7 @@ public record ScanService(
      */
     private static final int SHORT_PAGE_BYTES = 32 << 10;
 
-    private static final int PAGE_ROWS = 8_192;
+    static final int PAGE_ROWS = 8_192;
     static final int ENTRY_OVERHEAD_BYTES = 160;
     /**
      * The maximum number of partition reads for one page. If none of them has found a key, the page is empty and only
@@ -151,7 +151,8 @@ public record ScanService(
             this.memory = call.memory();
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
-            var range = ResolvedRange.of(request.getRange(), table, limits).at(request.getHeader().getSnapshot());
+            var range = ResolvedRange.of(request.getRange(), table, limits)
+                    .at(request.getHeader().getSnapshot());
             var mode = modeOf(request, table);
             part = mode.isOrdered() ? range.inKeyOrder(request.getReverse(), request.getWithCondition()) : range;
             var freshness = ReadFreshness.of(

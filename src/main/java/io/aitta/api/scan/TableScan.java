@@ -12,6 +12,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.partition.replica.requests.ScanQuery;
+import io.aitta.partition.replica.requests.ScanQuery.Keep;
 import io.aitta.partition.replica.requests.ScanReply;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
@@ -46,7 +47,7 @@ public final class TableScan {
     private boolean releasesSnapshots;
 
     /**
-     * @param options the source of the flags {@code keys_only} and {@code relaxed}. Its other fields are ignored
+     * @param options the source of {@code keys_only}, {@code relaxed}, and {@code ends_at_limit} with its {@code limit}
      */
     TableScan(
             SlotReader reader,
@@ -118,7 +119,7 @@ public final class TableScan {
         if (mode.isOrdered() && !share.slots().equals(rest)) {
             return merge(from.after(), maxRows, maxBytes, deadlineNanos);
         }
-        var query = query(range.span(), share, from, maxRows, maxBytes);
+        var query = query(range.span(), share, from, maxRows, maxBytes, keep());
         return reader.scan(share.partition(), query, deadlineNanos).thenCompose(page -> {
             if (page == null) {
                 // The query was misrouted. A snapshot never loses slots, so either the scan had no snapshot, or it is
@@ -153,7 +154,8 @@ public final class TableScan {
                     share,
                     from,
                     merged.rowsFrom(share.slots()),
-                    merged.bytesFrom(share.slots()));
+                    merged.bytesFrom(share.slots()),
+                    Keep.NEVER);
             return reader.scan(share.partition(), query, deadlineNanos).thenApply(page -> {
                 if (page != null) {
                     reader.release(share.partition(), page.snapshot());
@@ -169,7 +171,7 @@ public final class TableScan {
         });
     }
 
-    private ScanQuery query(KeySpan span, Share share, Cursor from, int maxRows, int maxBytes) {
+    private ScanQuery query(KeySpan span, Share share, Cursor from, int maxRows, int maxBytes, Keep keep) {
         var selection = new Selection(span, share.slots(), mode);
         return new ScanQuery(
                 selection,
@@ -180,7 +182,17 @@ public final class TableScan {
                 options.getKeysOnly(),
                 from.snapshot(),
                 options.getRelaxed(),
-                false);
+                false,
+                keep);
+    }
+
+    private synchronized Keep keep() {
+        if (releasesSnapshots) {
+            return Keep.NEVER;
+        }
+        // Up to this limit, each read asks for all rows that the scan still wants.
+        boolean fitsOnePage = options.getLimit() > 0 && options.getLimit() <= ScanService.PAGE_ROWS;
+        return options.getEndsAtLimit() && fitsOnePage ? Keep.UNLESS_FULL : Keep.ALWAYS;
     }
 
     /** Takes back the last read, which began at {@code before}, a cursor without a snapshot. */
@@ -192,7 +204,7 @@ public final class TableScan {
         cursor = before;
     }
 
-    /** Releases the current snapshot. From now on, every read releases its snapshot as soon as it completes. */
+    /** Releases the current snapshot. From now on, no read keeps one. */
     public synchronized void releaseSnapshots() {
         releasesSnapshots = true;
         moveTo(cursor);

@@ -109,8 +109,7 @@ final class RowSnapshot implements AutoCloseable {
         return snapshot;
     }
 
-    private RowSnapshot(Engine engine, PartitionId partition, @Nullable Snapshot sequence)
-            throws RocksDBException {
+    private RowSnapshot(Engine engine, PartitionId partition, @Nullable Snapshot sequence) throws RocksDBException {
         this.engine = engine;
         this.sequence = sequence;
         upper.set(RowKeys.APPLY_STATES.to());
@@ -130,7 +129,11 @@ final class RowSnapshot implements AutoCloseable {
     }
 
     private ReadOptions optionsAt(@Nullable Snapshot at, boolean fillsCache) {
-        return new ReadOptions().setIterateLowerBound(lower.slice).setIterateUpperBound(upper.slice).setFillCache(fillsCache).setSnapshot(at);
+        return new ReadOptions()
+                .setIterateLowerBound(lower.slice)
+                .setIterateUpperBound(upper.slice)
+                .setFillCache(fillsCache)
+                .setSnapshot(at);
     }
 
     ApplyStateRecord applyState() {

@@ -133,6 +133,17 @@ class ScanAcrossSplitsTest {
             start = part.getEnd();
         }
         assertThat(start).isEqualTo(range.getEnd());
+        assertThat(table.reads.openScans()).isZero();
+    }
+
+    /** These partitions ignore the release of a snapshot. */
+    @RepeatedTest(2)
+    void aScanThatEndsAtItsLimitLeavesNoSnapshotToRelease(RepetitionInfo seed) {
+        var table = new Table(seed);
+        var tagged = KeyRange.newBuilder().setTag(utf8("foo"));
+        assertThat(table.pages(ScanRequest.newBuilder().setRange(tagged).setEndsAtLimit(true)))
+                .hasSize(1);
+        assertThat(table.reads.openScans()).isZero();
     }
 
     @RepeatedTest(8)

@@ -1,15 +1,8 @@
 package io.aitta.partition.replica.reads;
 
-import io.aitta.common.Invariant;
-import java.util.Locale;
-import java.util.List;
-import io.aitta.common.Exceptions;
-import io.aitta.kv.space.WorkMemory;
-import io.aitta.kv.space.WrongPartition;
-import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
-import io.aitta.partition.replica.requests.PinnedReply;
-import io.aitta.partition.replica.PinnedStates;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
+import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowCounter;
@@ -19,9 +12,12 @@ import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.PinnedStates;
 import io.aitta.partition.replica.ReadGate;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.binlog.ChangeLog;
@@ -33,6 +29,7 @@ import io.aitta.partition.replica.reads.OpenScans.Taken;
 import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.ChangesReply;
 import io.aitta.partition.replica.requests.CountReply;
+import io.aitta.partition.replica.requests.PinnedReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
@@ -46,8 +43,11 @@ import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.record.v1.RunResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -266,7 +266,8 @@ public final class BulkReads implements BulkReader {
         return switch (replicas.pinned().find(replica.id(), query.name(), query.index(), replica.nowNanos())) {
             case PinnedStates.Found.Pinned(PinnedState state) -> {
                 try (state) {
-                    long nowMillis = Math.max(query.timeMillis(), state.applyState().getTimestampMillis());
+                    long nowMillis =
+                            Math.max(query.timeMillis(), state.applyState().getTimestampMillis());
                     yield query.query() instanceof Query.Keys keys
                             ? get(replica, keys, state, nowMillis)
                             : read(replica, query.query(), state, nowMillis, null);
@@ -313,8 +314,7 @@ public final class BulkReads implements BulkReader {
             LocalReplica replica, Query query, PinnedState state, long nowMillis, @Nullable SnapshotId name) {
         try (var view = state.view(fillsCache(query))) {
             return switch (query) {
-                case ScanQuery scan ->
-                    scan(replica, scan, view, nowMillis, name != null && scan.isKept() ? name.toString() : "");
+                case ScanQuery scan -> scan(replica, scan, view, nowMillis, name);
                 case Query.Count count -> count(replica, count, view, nowMillis);
                 case Query.Run run -> run(replica, run.request(), view);
                 case Query.Keys _, Query.Changes _, Query.Release _, Query.Search _, Query.AtSnapshot _ ->
@@ -324,7 +324,7 @@ public final class BulkReads implements BulkReader {
     }
 
     private static BulkReply scan(
-            LocalReplica replica, ScanQuery query, ReplicaStore.View view, long nowMillis, String snapshot) {
+            LocalReplica replica, ScanQuery query, ReplicaStore.View view, long nowMillis, @Nullable SnapshotId name) {
         var applied = view.applyState();
         if (!query.everything()
                 && !SlotRanges.of(applied).contains(query.selection().slots())) {
@@ -345,7 +345,7 @@ public final class BulkReads implements BulkReader {
                         nowMillis);
         return new ScanReply.Page(
                 page,
-                page.next() == null ? "" : snapshot,
+                name != null && query.keepsSnapshotAfter(page) ? name.toString() : "",
                 applied.getAppliedIndex(),
                 applied.getAppliedTerm(),
                 applied.getTimestampMillis(),
@@ -378,9 +378,7 @@ public final class BulkReads implements BulkReader {
     private static BulkReply count(LocalReplica replica, Query.Count query, ReplicaStore.View view, long nowMillis) {
         var applied = view.applyState();
         return SlotRanges.of(applied).contains(query.selection().slots())
-                ? new CountReply.Counted(
-                        view.estimate(query.selection(), nowMillis),
-                        applied.getAppliedIndex())
+                ? new CountReply.Counted(view.estimate(query.selection(), nowMillis), applied.getAppliedIndex())
                 : misrouted(replica, query.selection());
     }
 

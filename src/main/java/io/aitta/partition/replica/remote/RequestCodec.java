@@ -12,6 +12,7 @@ import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.ScanQuery;
+import io.aitta.partition.replica.requests.ScanQuery.Keep;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaRequest.Read;
 import io.aitta.proto.record.v1.ReplicaRequest.Write;
@@ -156,7 +157,8 @@ public final class RequestCodec {
                 .setSnapshot(query.snapshot())
                 .setRelaxed(query.relaxed())
                 .setEverything(query.everything())
-                .setIsNotKept(!query.isKept());
+                .setIsNotKept(query.keep() == Keep.NEVER)
+                .setIsNotKeptIfFull(query.keep() == Keep.UNLESS_FULL);
         Optional.ofNullable(query.tag()).ifPresent(scan::setTag);
         Optional.ofNullable(query.after()).ifPresent(scan::setAfter);
         return scan;
@@ -173,7 +175,7 @@ public final class RequestCodec {
                 scan.getSnapshot(),
                 scan.getRelaxed(),
                 scan.getEverything(),
-                !scan.getIsNotKept());
+                scan.getIsNotKept() ? Keep.NEVER : scan.getIsNotKeptIfFull() ? Keep.UNLESS_FULL : Keep.ALWAYS);
     }
 
     private static Read.Selection.Builder encode(Selection selection) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param relaxed continue with a newer snapshot if the snapshot of the previous page is closed
  * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
  *     of the previous page, tag and {@code keysOnly} are ignored, and the snapshot may lack slots of the selection
- * @param isKept whether the replica keeps its snapshot for the next page
+ * @param keep when the replica keeps its snapshot for the next page. A node of release 0.6.0 always does, and names it
  */
 public record ScanQuery(
         Selection selection,
@@ -28,8 +28,15 @@ public record ScanQuery(
         String snapshot,
         boolean relaxed,
         boolean everything,
-        boolean isKept)
+        Keep keep)
         implements Query {
+    public enum Keep {
+        ALWAYS,
+        /** Not after a page with {@code maxRows} rows, because the scan wants no more. */
+        UNLESS_FULL,
+        NEVER
+    }
+
     /** A query whose snapshot is kept. */
     public ScanQuery(
             Selection selection,
@@ -41,15 +48,17 @@ public record ScanQuery(
             String snapshot,
             boolean relaxed,
             boolean everything) {
-        this(selection, tag, after, maxRows, maxBytes, keysOnly, snapshot, relaxed, everything, true);
+        this(selection, tag, after, maxRows, maxBytes, keysOnly, snapshot, relaxed, everything, Keep.ALWAYS);
     }
 
-    /** The same query, after which the replica keeps nothing. A node of release 0.6.0 still names a snapshot to release. */
-    public ScanQuery notKept() {
-        return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, snapshot, relaxed, everything, false);
+    /** Whether the replica keeps its snapshot after this page. */
+    public boolean keepsSnapshotAfter(ReplicaStore.Page page) {
+        return page.next() != null
+                && (keep == Keep.ALWAYS
+                        || keep == Keep.UNLESS_FULL && page.rows().size() < maxRows);
     }
 
     public ScanQuery withNewSnapshot() {
-        return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything, isKept);
+        return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything, keep);
     }
 }

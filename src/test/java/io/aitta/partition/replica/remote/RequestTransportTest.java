@@ -112,6 +112,8 @@ class RequestTransportTest {
                         false),
                 new Query.Changes(Query.Changes.INDEX_ONLY, span, 6, true),
                 new ScanQuery(Selection.fromRandomKeyOf(7), null, null, 1, 1, true, "", false, false),
+                new ScanQuery(Selection.of(span), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.NEVER),
+                new ScanQuery(Selection.of(span), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.UNLESS_FULL),
                 new Query.Count(Selection.of(span)),
                 new Query.Count(Selection.of(span).sizingElements()),
                 new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.DESCENDING)),

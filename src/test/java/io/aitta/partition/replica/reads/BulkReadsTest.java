@@ -250,7 +250,7 @@ class BulkReadsTest {
     @ValueSource(booleans = {true, false})
     void aPrimaryThatIsDeposedWhileItTakesTheSnapshotForwardsTheScan(boolean isLeasedAtFirst) {
         set("a", "1");
-        before("cachingView", () -> FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1)));
+        before("pin", () -> FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1)));
         if (!isLeasedAtFirst) {
             // The replica's actor starts the scan instead of the calling thread.
             FakeReplicas.publish(replica, Statuses.primary(N1, 1, System.nanoTime() - 1));
@@ -283,7 +283,7 @@ class BulkReadsTest {
 
     private void lockAndWriteJustBeforeEachSnapshot() {
         set("a", "before the transaction");
-        before("cachingView", () -> {
+        before("pin", () -> {
             var lock = LockRequest.newBuilder()
                     .setTurn(TurnNumber.newBuilder().setTerm(1).setCounter(1))
                     .addKeys(utf8("a"));
@@ -319,7 +319,7 @@ class BulkReadsTest {
     @Test
     void theIndexOfACountIsNotOlderThanTheCountedData() {
         set("a", "1");
-        before("cachingView", () -> set("b", "1"));
+        before("pin", () -> set("b", "1"));
         var counted = (CountReply.Counted) count(ReadLevel.STRONG);
         assertThat(counted.estimate().keys()).isEqualTo(2);
         assertThat(counted.index()).isEqualTo(2);

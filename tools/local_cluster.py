@@ -1,4 +1,4 @@
-"""Real nodes on this machine, for tools/drill and tools/starvation-trial."""
+"""Real nodes on this machine, for tools/drill, tools/starvation-trial and tools/compare-metadata."""
 
 import json
 import os

@@ -1,6 +1,5 @@
 package io.aitta.api.grpc;
 
-import io.aitta.api.watch.Listings;
 import io.aitta.api.scan.SnapshotService;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;

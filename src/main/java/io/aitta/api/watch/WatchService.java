@@ -35,7 +35,7 @@ public record WatchService(
             TableRoutes table, SlotRange slots, KeySpan span, Optional<WatchToken> from, WatchEvents.Form form) {}
 
     /** Returns the request's key or prefix. */
-    ByteString check(WatchRequest request) {
+    public ByteString check(WatchRequest request) {
         var name = request.hasKey() ? request.getKey() : request.getPrefix();
         if (request.hasKey() || !name.isEmpty()) {
             checks.key(name, request.hasKey() ? "key" : "prefix");

@@ -118,13 +118,23 @@ public final class BulkReads implements BulkReader {
             ReadLevel level,
             long deadlineNanos,
             Consumer<Optional<BulkReply>> then) {
-        if (query instanceof Query.Search) {
-            return searches.tryStart(replica, query, level, deadlineNanos, then);
-        }
-        if (query instanceof Query.AtSnapshot at) {
-            execute(executorForRows(), replica, () -> Optional.of(readPinned(replica, at)), then);
-            return true;
-        }
+        return switch (query) {
+            case Query.Search _ -> searches.tryStart(replica, query, level, deadlineNanos, then);
+            case Query.AtSnapshot at -> {
+                execute(executorForRows(), replica, () -> Optional.of(readPinned(replica, at)), then);
+                yield true;
+            }
+            case ScanQuery _, Query.Count _, Query.Run _, Query.Changes _, Query.Release _, Query.Keys _ ->
+                tryStartAtLevel(replica, query, level, deadlineNanos, then);
+        };
+    }
+
+    private boolean tryStartAtLevel(
+            LocalReplica replica,
+            Query query,
+            ReadLevel level,
+            long deadlineNanos,
+            Consumer<Optional<BulkReply>> then) {
         if (!query.snapshot().isEmpty()) {
             withSnapshot(replica, query, level, reopen(replica, query), then);
             return true;

@@ -1,5 +1,6 @@
-package io.aitta.api.watch;
+package io.aitta.api.grpc;
 
+import io.aitta.api.watch.WatchService;
 import java.util.concurrent.CompletionStage;
 import com.google.common.math.LongMath;
 import com.google.protobuf.ByteString;
@@ -32,7 +33,7 @@ import org.apache.pekko.stream.javadsl.Source;
  * Watches that first list their keys: a snapshot, an ordered scan at it, and a watch from its position. A token from the listing
  * has the snapshot and the scan's cursor, so a client resumes a listing as it resumes any watch. Throws {@link ApiException}.
  */
-public record Listings(SnapshotService snapshots, ScanService scans, WatchService watches) {
+record Listings(SnapshotService snapshots, ScanService scans, WatchService watches) {
     /** The first byte of a listing's token. That of any other token is a small version number. */
     private static final ByteString MARK = ByteString.copyFromUtf8("L");
 
@@ -42,11 +43,11 @@ public record Listings(SnapshotService snapshots, ScanService scans, WatchServic
     private static final Duration RESUME_PERIOD = Duration.ofSeconds(30);
 
     /** Whether a request begins or continues a listing. */
-    public static boolean lists(WatchRequest request) {
+    static boolean lists(WatchRequest request) {
         return request.getToken().isEmpty() ? request.getList() : request.getToken().startsWith(MARK);
     }
 
-    public Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
+    Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
         watches.check(request);
         ListingToken from = decode(request.getToken());
         // Until the first page, a client's token begins the listing anew, so a listing of one page needs its snapshot no longer.

@@ -26,8 +26,8 @@ export interface WatchEvent {
   timestamp: Date;
   /** The next event belongs to the same transaction, script or command, in the same partition. */
   continues: boolean;
-  /** If the table has the option `previousValues`: the string that the change has replaced or removed. */
-  previous?: { value: Buffer; version: bigint };
+  /** If the table has the option `previousValues`: the string that the change has replaced or removed. Its `value` is null if it was too large. */
+  previous?: { value: Buffer | null; version: bigint };
   /** For 'listed': as in an `Entry`. */
   type?: string;
   /** At most the last Date, in the year 275760. */
@@ -222,7 +222,7 @@ function watchEvent(event: Event): WatchEvent {
   const kind = enumName(Event_Kind, event.kind) as WatchEvent['kind'];
   const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields, previous, continues } = event;
   const result: WatchEvent = { kind, key, value, version: event.version, timestamp: new Date(Number(event.timestampMillis)), continues };
-  if (previous) result.previous = { value: previous.value, version: previous.version };
+  if (previous) result.previous = { value: previous.isOmitted ? null : previous.value, version: previous.version };
   if (kind === 'listed') result.type = enumName(ValueType, event.type);
   if (event.expiresAtMillis !== undefined) result.expiresAt = new Date(Math.min(Number(event.expiresAtMillis), MAX_DATE_MS));
   if (kind === 'range_deleted') result.range = { to, firstSlot, lastSlot };

@@ -33,7 +33,10 @@ import java.util.Optional;
  * @param partition the partition of the key (zero-based)
  * @param index the log index of the change in its partition
  * @param previous if the table has the option {@code previous_values}, the string that a {@link Kind#SET}, {@link
- *     Kind#DELETE} or {@link Kind#EXPIRED} has replaced or removed, without its time to live; empty if there was none
+ *     Kind#DELETE} or {@link Kind#EXPIRED} has replaced or removed, without its time to live; empty if there was none,
+ *     or if it is omitted
+ * @param isPreviousOmitted whether there was such a string, but it is left out for its size: see {@link
+ *     io.aitta.proto.v1.PreviousValue#getIsOmitted}
  * @param continues whether the next change belongs to the same transaction, script or command. The changes up to and
  *     including the next one without this flag are all that it has changed among the watched keys of this partition
  */
@@ -54,6 +57,7 @@ public record Change(
         int partition,
         long index,
         Optional<VersionedValue> previous,
+        boolean isPreviousOmitted,
         boolean continues) {
     public enum Kind {
         /** The key has a new value. */
@@ -143,7 +147,8 @@ public record Change(
                 Instant.ofEpochMilli(event.getTimestampMillis()),
                 event.getPartition(),
                 event.getIndex(),
-                Results.previous(event.hasPrevious(), event.getPrevious()),
+                Results.previous(event.hasPrevious() && !event.getPrevious().getIsOmitted(), event.getPrevious()),
+                event.getPrevious().getIsOmitted(),
                 event.getContinues());
     }
 

@@ -47,7 +47,8 @@ import picocli.CommandLine.Parameters;
           "to","first_slot","last_slot","timestamp_millis","partition","index","token"}, those that apply;
           a collection also has "type", "command" and "fields":[[name, value or null]];
           "patched" has "command", "length" and "patches":[{"offset","value","encoding"}], to write into the previous value;
-          "previous":{"value","encoding","version"} if the table keeps previous values; "listed" has "type";
+          "previous":{"value","encoding","version"} if the table keeps previous values, or "previous_omitted" for a
+          large one; "listed" has "type";
           "continues":true if the next change is of the same transaction
         """,
         footer = {
@@ -172,7 +173,9 @@ final class WatchCommand extends CliCommand {
                 change.key(),
                 "\t" + change.version() + (hasValue ? "\t" : ""),
                 hasValue ? change.value() : ByteString.EMPTY);
-        if (previous) {
+        if (previous && change.isPreviousOmitted()) {
+            printLine("previous is too large to show", ByteString.EMPTY);
+        } else if (previous) {
             change.previous().ifPresent(value -> printLine("previous: ", value.bytes()));
         }
     }
@@ -222,6 +225,9 @@ final class WatchCommand extends CliCommand {
             return json.put("type", ValueTypes.name(change.type())).put("token", Values.formatToken(after));
         }
         change.previous().ifPresent(value -> Values.put(json.putObject("previous"), value, false));
+        if (change.isPreviousOmitted()) {
+            json.put("previous_omitted", true);
+        }
         if (change.continues()) {
             json.put("continues", true);
         }

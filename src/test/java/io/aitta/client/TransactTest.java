@@ -251,7 +251,9 @@ class TransactTest extends SingleNodeFixture {
     void aContextAndItsScansFailAfterTheirAttempt() {
         var escaped = table.transact(tx -> Map.entry(tx, tx.scan(DIRECTORY, ScanOptions.DEFAULT)));
         for (Runnable use : List.<Runnable>of(
-                () -> escaped.getKey().get("a"), () -> escaped.getKey().set("a", "1"), escaped.getValue()::hasNext)) {
+                () -> escaped.getKey().get("a"),
+                () -> escaped.getKey().set("a", "1"),
+                () -> escaped.getValue().forEachRemaining(_ -> {}))) {
             assertThatThrownBy(use::run)
                     .isInstanceOf(IllegalStateException.class)
                     .hasMessageContaining("has ended");

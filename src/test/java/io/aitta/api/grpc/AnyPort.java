@@ -6,6 +6,7 @@ import com.google.api.AnnotationsProto;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import com.google.rpc.ErrorInfo;
@@ -160,7 +161,7 @@ record AnyPort(ManagedChannel channel, InetSocketAddress httpAddress) {
         }
         boolean isForKey = route.path().endsWith("{key}");
         boolean isGet = route.method() == ApiRoute.Method.GET;
-        return http(
+        var reply = http(
                 token,
                 route.method().name(),
                 "/aitta/v1" + path + (isGet && !isForKey ? query : ""),
@@ -171,6 +172,15 @@ record AnyPort(ManagedChannel channel, InetSocketAddress httpAddress) {
                                 : JsonFormat.printer()
                                         .preservingProtoFieldNames()
                                         .print(body));
+        if (isForKey
+                || !method.getFile().equals(KvProto.getDescriptor())
+                || !reply.reason().equals("OK")) {
+            return reply;
+        }
+        // In JSON, keys and values are in base64, where a search for their text would find nothing.
+        var response = DynamicMessage.newBuilder(method.getOutputType());
+        JsonFormat.parser().merge(reply.text(), response);
+        return new Reply("OK", response.build().toByteString());
     }
 
     Reply http(String token, String method, String path, String body) throws Exception {

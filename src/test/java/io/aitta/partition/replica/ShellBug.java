@@ -78,7 +78,13 @@ enum ShellBug {
     /** A node whose change request is late learns of a release only after the grace period. */
     FIRST_WAITER_OVERSLEEPS(null),
     /** Such a call releases the lock although another call has been granted it since. */
-    CANCELLED_CALL_RELEASES_LATER_GRANT(null);
+    CANCELLED_CALL_RELEASES_LATER_GRANT(null),
+    /** The reapers end a lease of keys after a third of its time. */
+    KEYS_VANISH_EARLY(null),
+    /** The record of a lease is removed although the deletion of its keys has failed. */
+    FAILED_END_IS_NOT_REPEATED(Kind.ISOLATION),
+    /** A lease's own key comes back after its end, so a delayed write can attach a key. */
+    ENDED_LEASE_TAKES_KEYS(null);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;
@@ -101,6 +107,10 @@ enum ShellBug {
 
     boolean needsPlainClients() {
         return compareTo(CHILD_FORGETS_REQUEST_IDS) >= 0;
+    }
+
+    boolean needsLeases() {
+        return compareTo(KEYS_VANISH_EARLY) >= 0;
     }
 
     boolean hasTransactions() {

@@ -176,6 +176,16 @@ class ShellSimulationTest {
         }));
     }
 
+    @Test
+    @Simulator(minSeeds = 2, weight = 1)
+    void theKeysOfALeaseVanishTogetherAndNeverEarly() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "leases", world -> {
+            world.hasOnlyLeases = true;
+            world.hasTrouble = seed % 5 > 0;
+            world.clocks.faults = seed % 3 == 0 ? ShellClocks.Faults.ONE_WRONG : ShellClocks.Faults.ALL_STEP;
+        }));
+    }
+
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
     @Test
     void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {
@@ -244,6 +254,7 @@ class ShellSimulationTest {
             world.hasPlainClients = planted.needsPlainClients();
             world.hasTimedClients = planted.needsTimedClients();
             world.clocks.faults = planted.clockFaults();
+            world.hasOnlyLeases = planted.needsLeases();
             ShellLocks.prepare(world);
         });
     }

@@ -74,6 +74,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     private final List<ShellRetries> retries = new ArrayList<>();
     private final List<ShellLocks> locks = new ArrayList<>();
+    private final List<ShellLeases> leases = new ArrayList<>();
     private final List<ShellExpiry> expiries = new ArrayList<>();
     private final List<ShellMaintenance> maintenances = new ArrayList<>();
     private final Set<String> versions = new HashSet<>();
@@ -107,6 +108,9 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     /** Whether {@link ShellExpiry} and {@link ShellMaintenance} run. */
     boolean hasTimedClients;
+
+    /** Whether {@link ShellLeases} are the only clients. */
+    boolean hasOnlyLeases;
 
     /** Whether {@link ShellLocks} are the only clients. */
     boolean hasOnlyLocks;
@@ -158,6 +162,11 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
         if (hasOnlyLocks) {
             locks.add(new ShellLocks(this));
             locks.forEach(ShellLocks::begin);
+            return;
+        }
+        if (hasOnlyLeases) {
+            leases.add(new ShellLeases(this));
+            leases.forEach(ShellLeases::begin);
             return;
         }
         for (var node : nodes.values()) {
@@ -243,6 +252,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     private void expectSuccess() {
         expectPlainClientsToSucceed();
+        leases.forEach(scenario -> scenario.finish(SETTLING));
         expiries.forEach(ShellExpiry::expectSuccess);
         await("a key expires on time", QUIET_PHASE, () -> expiries.stream().allMatch(ShellExpiry::hasSucceeded));
         expiries.forEach(ShellExpiry::stop);

@@ -1,0 +1,93 @@
+package io.aitta.kv;
+
+import static com.google.protobuf.ByteString.copyFromUtf8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionRequest;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The limits of a lease, at a coordinator whose node has no replica of the table. */
+class LeaseMembersTest {
+    private static final String LEASE = "lease";
+
+    private final MemoryTable table = new MemoryTable(4);
+    private int maxRequestBytes = 64 << 20;
+
+    @BeforeEach
+    void grant() {
+        run(Operation.newBuilder().setLease(LeaseOperation.newBuilder().setId(LEASE)));
+    }
+
+    @Test
+    void aFullLeaseRejectsAFurtherKeyAndEndsInOneOperation() {
+        for (int from = 0; from < LeaseMembers.MAX_KEYS; from += 5_000) {
+            assertThat(attach(from, 5_000, 1).hasTransaction()).isTrue();
+        }
+        assertThat(attach(0, 1, 2).hasTransaction()).as("a key that it has").isTrue();
+        assertThat(attach(LeaseMembers.MAX_KEYS, 1, 1).getRejected().getReason())
+                .isEqualTo(ErrorReason.LEASE_LIMIT);
+
+        assertThat(end(LeaseMembers.MAX_KEYS).getLease()).isTrue();
+        assertThat(keys()).isZero();
+    }
+
+    @Test
+    void deletedKeysMakeRoomForeverWhileHalfOfTheLimitIsFree() {
+        maxRequestBytes = 400_000;
+        attach(0, 90, 1_000);
+        for (int key = 90; key < 1_000; key += 10) {
+            assertThat(attach(key, 10, 1_000).hasTransaction()).isTrue();
+            for (int i = key; i < key + 10; i++) {
+                table.run("del", "k" + i);
+            }
+        }
+        assertThat(attach(1_000, 120, 1_000).getRejected().getMessage()).contains("200,000 bytes");
+
+        assertThat(keys()).isEqualTo(90);
+        end(LeaseMembers.MAX_KEYS);
+        assertThat(keys()).isZero();
+    }
+
+    @Test
+    void aLeaseThatEndsInPartsTakesNoKeyAfterTheFirst() {
+        attach(0, 4, 1);
+
+        assertThat(end(2).getLease()).isFalse();
+        assertThat(keys()).isEqualTo(2);
+        assertThat(attach(9, 1, 1).getRejected().getReason()).isEqualTo(ErrorReason.LEASE_NOT_FOUND);
+        assertThat(end(2).getLease()).isTrue();
+        assertThat(keys()).isZero();
+    }
+
+    private Outcome attach(int first, int count, int valueBytes) {
+        var request = TransactionRequest.newBuilder();
+        for (int i = first; i < first + count; i++) {
+            request.addThenOperationsBuilder()
+                    .getSetBuilder()
+                    .setKey(copyFromUtf8("k" + i))
+                    .setValue(ByteString.copyFrom(new byte[valueBytes]))
+                    .setLease(LEASE);
+        }
+        return run(Operation.newBuilder().setTransaction(request));
+    }
+
+    private Outcome end(int limit) {
+        return run(Operation.newBuilder()
+                .setLease(LeaseOperation.newBuilder().setId(LEASE).setDeleteAtMost(limit)));
+    }
+
+    private long keys() {
+        return table.run("dbsize").getRedis().getInteger();
+    }
+
+    private Outcome run(Operation.Builder operation) {
+        return table.run(
+                Operations.encode(operation.setTable(Commands.TABLE.toBuilder().setMaxRequestBytes(maxRequestBytes)), null));
+    }
+}

@@ -1,0 +1,120 @@
+package io.aitta.tools.backup;
+
+import static com.google.protobuf.ByteString.copyFromUtf8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.Await;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.KeepAliveRequest;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.MultiSetRequest;
+import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.tools.backup.restore.Restore;
+import io.aitta.tools.backup.restore.RowsAtCut;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Keys stay attached to their leases through backups and restores. */
+class LeaseBackupTest extends BackupFixture {
+    private static final String TABLE = "leased";
+
+    private final ManagedChannel channel = Grpc.newChannelBuilderForAddress(
+                    aitta.endpoint().host(), aitta.endpoint().port(), InsecureChannelCredentials.create())
+            .build();
+    private final KvGrpc.KvBlockingStub kv = KvGrpc.newBlockingStub(channel);
+
+    @TempDir
+    Path root;
+
+    @TempDir
+    Path temporary;
+
+    @AfterEach
+    void close() {
+        channel.shutdownNow();
+    }
+
+    @Test
+    void aRestoredLeaseGoesOnIfItIsStillAliveAndOtherwiseEndsAgain() throws IOException {
+        var table = createTable(TABLE, 2);
+        String alive = grant();
+        String revoked = grant();
+        attach(revoked, IntStream.range(0, 100).mapToObj(i -> "flushed" + i).toList());
+        schedule(root);
+        // The log has the flush, which spares the leases of the full backup.
+        table.flush().await();
+        attach(alive, List.of("a", "b"));
+        attach(revoked, List.of("c", "d", "detached", "expiring", "chunked"));
+        table.set("detached", "v").await();
+        table.expire("expiring", Duration.ofHours(1)).await();
+        table.append("chunked", "x".repeat(20_000)).await();
+        schedule(root);
+        revoke(revoked);
+        String later = grant();
+
+        restore(3);
+        Await.until("the revoked lease has ended again", () -> keys().equals(List.of("a", "b", "detached")));
+        assertThat(List.of(alive, revoked, later)).map(this::isAlive).containsExactly(true, false, false);
+
+        var exported = new ArrayList<ByteString>();
+        var rows = new RowsAtCut(source, TABLE, temporary.resolve("export"), key -> true, warning -> {});
+        rows.forEach(rows.copy(progress -> {}), bytes -> {}, (row, expiry) -> exported.add(row.key()));
+        assertThat(exported).hasSize(3);
+
+        root = temporary.resolve("full");
+        schedule(root);
+        restore(1);
+        revoke(alive);
+        assertThat(keys()).containsExactly("detached");
+    }
+
+    private void restore(int partitions) throws IOException {
+        var options = new Restore.Options(
+                new Manifest.Scope(Optional.of(TABLE), true),
+                Optional.of(TABLE),
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalLong.empty(),
+                OptionalInt.of(partitions),
+                true,
+                temporary,
+                false);
+        new Restore(BackupRepository.in(root), target, options, state -> {}).run();
+    }
+
+    private static List<String> keys() {
+        return content(TABLE).keySet().stream().map(ByteString::toStringUtf8).sorted().toList();
+    }
+
+    private String grant() {
+        return kv.grantLease(GrantLeaseRequest.newBuilder().setTable(TABLE).setLeaseMillis(3_600_000).build()).getLease();
+    }
+
+    private void attach(String lease, List<String> keys) {
+        var request = MultiSetRequest.newBuilder().setTable(TABLE);
+        keys.forEach(key -> request.addEntriesBuilder().setKey(copyFromUtf8(key)).setLease(lease));
+        assertThat(kv.multiSet(request.build()).getWritesList()).noneMatch(write -> write.hasError());
+    }
+
+    private boolean isAlive(String lease) {
+        return kv.keepAlive(KeepAliveRequest.newBuilder().setTable(TABLE).setLease(lease).build()).getAlive();
+    }
+
+    private void revoke(String lease) {
+        kv.revokeLease(RevokeLeaseRequest.newBuilder().setTable(TABLE).setLease(lease).build());
+    }
+}

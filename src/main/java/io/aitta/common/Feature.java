@@ -31,7 +31,7 @@ public enum Feature {
     /** Scans in descending order, and ranges in transactions. Replicas of release 0.6.0 would ignore their fields. */
     RANGES(7),
 
-    /** Keys that are attached to a lease. */
+    /** Keys that are attached to a lease. A replica of release 0.6.0 would not store their lease. */
     KEY_LEASES(7),
 
     /** The table option {@code previous_values}, which a primary of release 0.6.0 would ignore. */

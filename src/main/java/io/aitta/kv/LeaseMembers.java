@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
-import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
@@ -12,6 +13,8 @@ import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.LeaseOutcome;
+import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,19 +22,21 @@ import java.util.Locale;
 import java.util.function.BiPredicate;
 
 /**
- * The keys of one lease, for the duration of one write. They are listed in a hash at the lease's {@linkplain LeaseKeys own key}:
- *
- * <pre>
- *   (empty name)    the bytes of all members. The lease takes new keys only while this field exists
- *   hash key        a member: the bytes of its key and of its value's row when it was attached
- * </pre>
+ * The keys of one lease, for the duration of one write. They are listed in a set at the lease's {@linkplain LeaseKeys own key}. The set
+ * has a {@link Member} for each time that a key was attached, and an empty element that keeps it in existence.
  *
  * <p>A key <em>belongs</em> to the lease while its own row has the lease's tag. A write that replaces or deletes the key drops that tag,
  * and does not touch the list, which may be in another partition. So the list has every key that belongs to the lease, and also stale
- * members. A full list drops those to make room. The hash in front of the names makes the members that follow a name a random sample.
+ * members, which a full list drops to make room.
+ *
+ * <p>A coordinator fetches the rows of declared keys together, and needs a round trip for any other row. So attaching a key reads only
+ * that key and the set's header, and the deletion declares the keys that {@link #close} has returned.
  */
 public final class LeaseMembers {
     public static final int MAX_KEYS = 20_000;
+
+    public static final String NOT_FOUND =
+            "the lease has ended, or another table or user has it; take a new lease, and write its keys again";
 
     /** The end of a lease reads and deletes all its keys in one operation, so their size is limited too. */
     private static final int MAX_BYTES = 16 << 20;
@@ -39,145 +44,193 @@ public final class LeaseMembers {
     /** How many members a full list checks. If half of all members are stale, the chance to find none is negligible. */
     private static final int SAMPLE = 100;
 
-    private static final ByteString TOTAL = ByteString.EMPTY;
-    private static final ByteString FIRST_MEMBER = Elements.after(TOTAL);
+    /** How many stale members it drops at once, if it needs no more. Dropping all would leave long runs without any. */
+    private static final int DROPPED = 16;
 
-    private record Member(ByteString name, ByteString bytes) {
+    /** The bits of {@code StoredValue.lease} with the end of the member's number. The other bits are the lease's tag. */
+    private static final long NUMBER_BITS = 0xffff;
+
+    private static final ByteString FIRST_MEMBER = Elements.after(ByteString.EMPTY);
+
+    /**
+     * An element of the set: a hash of the member's number, that number, the size of its value, and its key. The hash makes the members
+     * that follow a name a random sample.
+     */
+    private record Member(ByteString name) {
+        private static final int NUMBER_AT = Integer.BYTES;
+        private static final int SIZE_AT = NUMBER_AT + Long.BYTES;
+        private static final int KEY_AT = SIZE_AT + Short.BYTES;
+
+        static Member of(long number, int valueBytes, ByteString key) {
+            int hash = Hashing.murmur3_32_fixed().hashLong(number).asInt();
+            return new Member(BigEndian.encode(hash, Integer.BYTES)
+                    .concat(BigEndian.encode(number, Long.BYTES))
+                    .concat(BigEndian.encode(valueBytes, Short.BYTES))
+                    .concat(key));
+        }
+
+        long number() {
+            return BigEndian.decode(name, NUMBER_AT, Long.BYTES);
+        }
+
         ByteString key() {
-            return name.substring(Math.min(name.size(), Integer.BYTES));
+            return name.substring(KEY_AT);
+        }
+
+        long bytes() {
+            return name.size() - KEY_AT + BigEndian.decode(name, SIZE_AT, Short.BYTES);
         }
     }
 
     private final KeySpace keys;
     private final ByteString ownKey;
+
+    /** Never 0. It is stored, so its function must never change. */
     private final long tag;
+
     private final Elements list;
+
+    // These two are the set's metadata. A closed list has none, and takes no further member.
+    private long nextNumber;
+    private long bytes;
 
     private LeaseMembers(KeySpace keys, String lease) throws Rejected {
         this.keys = keys;
         ownKey = LeaseKeys.of(lease);
-        tag = LeaseKeys.tagOf(lease);
-        list = Elements.open(keys, ownKey, VALUE_TYPE_HASH, 0);
+        tag = (Hashing.murmur3_128().hashString(lease, UTF_8).asLong() << Short.SIZE) | Long.MIN_VALUE;
+        list = Elements.open(keys, ownKey, VALUE_TYPE_SET, 0);
+        if (isOpen()) {
+            nextNumber = BigEndian.decode(list.metadata(), 0, Long.BYTES);
+            bytes = BigEndian.decode(list.metadata(), Long.BYTES, Integer.BYTES);
+        }
     }
 
-    /** Returns whether the operation is complete. */
-    static boolean run(KeySpace keys, LeaseOperation operation) throws Rejected {
+    private boolean isOpen() {
+        return !list.metadata().isEmpty();
+    }
+
+    private void saveOpen() {
+        list.setMetadata(BigEndian.encode(nextNumber, Long.BYTES).concat(BigEndian.encode(bytes, Integer.BYTES)));
+        list.save(KeyspaceEvent.SILENT);
+    }
+
+    /** The keys that an operation declares. */
+    public static List<ByteString> keysOf(LeaseOperation operation) {
+        var all = new ArrayList<>(List.of(LeaseKeys.of(operation.getId())));
+        all.addAll(operation.getDelete().getKeysList());
+        return all;
+    }
+
+    static LeaseOutcome run(KeySpace keys, LeaseOperation operation) throws Rejected {
         var members = new LeaseMembers(keys, operation.getId());
-        if (operation.hasDeleteAtMost()) {
-            return members.end(operation.getDeleteAtMost());
+        var outcome = LeaseOutcome.newBuilder();
+        switch (operation.getStepCase()) {
+            case CREATE -> members.create();
+            case CLOSE -> outcome.addAllKeys(members.close());
+            case DELETE -> members.delete(operation.getDelete());
+            case STEP_NOT_SET -> throw new AssertionError("an operation without a step is rejected earlier");
         }
-        if (members.list.size() == 0) {
-            members.list.insert(TOTAL, encode(0));
-            members.list.save(KeyspaceEvent.SILENT);
+        return outcome.setVersion(keys.versionOf(members.ownKey)).build();
+    }
+
+    private void create() {
+        if (list.size() == 0) {
+            list.insert(ByteString.EMPTY, ByteString.EMPTY);
+            saveOpen();
         }
-        return true;
     }
 
     /** Sets a key, and attaches it to a lease. */
     static void put(KeySpace keys, String lease, ByteString key, ByteString value, long expiresAtMillis)
             throws Rejected {
-        var members = new LeaseMembers(keys, lease);
-        members.add(key, key.size() + Math.min(value.size(), Chunks.MAX_UNCHUNKED));
-        keys.putLeased(key, value, expiresAtMillis, members.tag);
+        keys.putLeased(key, value, expiresAtMillis, new LeaseMembers(keys, lease).add(key, value.size()));
     }
 
-    public static String notFound() {
-        return "the lease has ended, or another table or user has it; take a new lease, and write its keys again";
-    }
-
-    private void add(ByteString key, long bytes) throws Rejected {
-        long total = decode(list.get(TOTAL).orElseThrow(() -> new Rejected(ErrorReason.LEASE_NOT_FOUND, notFound())));
-        ByteString name = nameOf(key);
-        long before = list.get(name).map(LeaseMembers::decode).orElse(0L);
-        if (before == bytes) {
-            return;
+    /** Returns the key's new {@code StoredValue.lease}. */
+    private long add(ByteString key, int valueBytes) throws Rejected {
+        if (!isOpen()) {
+            throw new Rejected(ErrorReason.LEASE_NOT_FOUND, NOT_FOUND);
         }
-        list.put(name, encode(bytes));
-        total += bytes - before;
-        if (isOverfull(total)) {
-            total = makeRoom(name, total);
+        // The end of the lease reads only the header of a larger value.
+        int counted = Math.min(valueBytes, Chunks.MAX_UNCHUNKED);
+        var old = keys.get(key).filter(this::belongs);
+        if (old.isPresent() && Chunks.length(old.get()) >= counted) {
+            return old.get().getLease();
         }
-        list.update(TOTAL, encode(total));
-        list.save(KeyspaceEvent.SILENT);
+        var member = Member.of(nextNumber++, counted, key);
+        if (isOverfull(member)) {
+            makeRoom(member);
+        }
+        list.insert(member.name, ByteString.EMPTY);
+        bytes += member.bytes();
+        saveOpen();
+        return leaseOf(member);
     }
 
-    /** The first bit is 0, because a hash reserves the names that begin with the byte 255. */
-    private static ByteString nameOf(ByteString key) {
-        int hash = Hashing.murmur3_32_fixed().hashBytes(key.toByteArray()).asInt();
-        return BigEndian.encode(hash >>> 1, Integer.BYTES).concat(key);
+    private boolean belongs(StoredValue row) {
+        return (row.getLease() & ~NUMBER_BITS) == tag;
     }
 
-    private boolean isOverfull(long total) {
-        return list.size() - 1 > MAX_KEYS || total > maxBytes();
+    private long leaseOf(Member member) {
+        return tag | (member.number() & NUMBER_BITS);
+    }
+
+    private boolean isOverfull(Member added) {
+        return list.size() > MAX_KEYS || bytes + added.bytes() > maxBytes();
     }
 
     private int maxBytes() {
         return Math.min(MAX_BYTES, keys.rows().maxBytes() / 2);
     }
 
-    /** Drops stale members until the list is within its limits, and returns the bytes of the others. */
-    private long makeRoom(ByteString added, long total) throws Rejected {
+    private void makeRoom(Member added) throws Rejected {
         var sample = new ArrayList<Member>();
-        if (!list.visit(Elements.after(added), null, false, collecting(sample, SAMPLE))) {
-            list.visit(FIRST_MEMBER, added, false, collecting(sample, SAMPLE));
+        BiPredicate<ByteString, ByteString> collect =
+                (name, empty) -> sample.add(new Member(name)) && sample.size() < SAMPLE;
+        if (!list.visit(added.name, null, false, collect)) {
+            list.visit(FIRST_MEMBER, added.name, false, collect);
         }
-        long remaining = total;
-        for (Member member : sample) {
-            if (!belongs(member.key())) {
-                list.remove(member.name);
-                remaining -= decode(member.bytes);
-                if (!isOverfull(remaining)) {
-                    return remaining;
-                }
-            }
+        List<Member> stale = sample.stream()
+                .filter(member -> keys.get(member.key()).map(StoredValue::getLease).orElse(0L) != leaseOf(member))
+                .toList();
+        for (int i = 0; i < stale.size() && (i < DROPPED || isOverfull(added)); i++) {
+            list.remove(stale.get(i).name);
+            bytes -= stale.get(i).bytes();
         }
-        throw new Rejected(
-                ErrorReason.LEASE_LIMIT,
-                String.format(
-                        Locale.ROOT,
-                        "a lease has at most %,d keys, with %,d bytes of keys and values; attach further keys to another lease",
-                        MAX_KEYS,
-                        maxBytes()));
+        if (isOverfull(added)) {
+            throw new Rejected(
+                    ErrorReason.LEASE_LIMIT,
+                    String.format(
+                            Locale.ROOT,
+                            "a lease has at most %,d keys, with %,d bytes of keys and values; attach further keys to another lease",
+                            MAX_KEYS,
+                            maxBytes()));
+        }
     }
 
-    private static BiPredicate<ByteString, ByteString> collecting(List<Member> members, int limit) {
-        return (name, bytes) -> members.add(new Member(name, bytes)) && members.size() < limit;
-    }
-
-    private boolean belongs(ByteString key) {
-        return keys.get(key).filter(row -> row.getLease() == tag).isPresent();
-    }
-
-    /** Deletes the keys of up to {@code limit} members, and returns whether that were all. */
-    private boolean end(int limit) {
-        if (list.size() == 0) {
-            return true;
-        }
-        var members = new ArrayList<Member>();
-        boolean mayHaveMore = list.visit(FIRST_MEMBER, null, false, collecting(members, limit));
-        for (Member member : members) {
-            keys.hold(member.name.size());
-            if (belongs(member.key())) {
-                keys.delete(member.key());
-            }
-        }
-        if (mayHaveMore) {
-            list.delete(TOTAL);
-        }
-        if (!mayHaveMore || list.size() == members.size()) {
-            keys.delete(ownKey, KeyspaceEvent.SILENT);
-            return true;
-        }
-        members.forEach(member -> list.remove(member.name));
+    /** Returns all keys that may belong to the lease, which takes no more from now on. */
+    private List<ByteString> close() {
+        var found = new ArrayList<ByteString>();
+        list.visit(FIRST_MEMBER, null, false, (name, empty) -> {
+            keys.hold(name.size());
+            return found.add(new Member(name).key());
+        });
+        list.setMetadata(ByteString.EMPTY);
         list.save(KeyspaceEvent.SILENT);
-        return false;
+        return found;
     }
 
-    private static ByteString encode(long bytes) {
-        return BigEndian.encode(bytes, Integer.BYTES);
-    }
-
-    private static long decode(ByteString bytes) {
-        return BigEndian.decode(bytes, 0, Integer.BYTES);
+    private void delete(LeaseOperation.Deletion deletion) {
+        if (keys.versionOf(ownKey) != deletion.getVersion()) {
+            return;
+        }
+        for (ByteString key : deletion.getKeysList()) {
+            if (keys.get(key).filter(this::belongs).isPresent()) {
+                keys.delete(key);
+            }
+        }
+        if (deletion.getIsLast()) {
+            keys.delete(ownKey, KeyspaceEvent.SILENT);
+        }
     }
 }

@@ -2,10 +2,10 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.proto.record.v1.LeaseOperation;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.Protos;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
@@ -76,10 +76,9 @@ record OperationType(
         TYPES.put(
                 KindCase.LEASE,
                 new OperationType(
-                        (operation, commands) ->
-                                List.of(LeaseKeys.of(operation.getLease().getId())),
-                        (operation, commands) -> !operation.getLease().hasDeleteAtMost(),
-                        (operation, commands) -> !operation.getLease().getId().isEmpty(),
+                        (operation, commands) -> LeaseMembers.keysOf(operation.getLease()),
+                        (operation, commands) -> operation.getLease().hasCreate(),
+                        (operation, commands) -> operation.getLease().getStepCase() != LeaseOperation.StepCase.STEP_NOT_SET,
                         (operation, commands, keys, outcome) ->
                                 outcome.setLease(LeaseMembers.run(keys, operation.getLease()))));
         // An unbounded range is valid and covers all keys.

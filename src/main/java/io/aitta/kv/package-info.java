@@ -55,6 +55,7 @@
  *   <li>What a write logs: {@code WriteView}; about the value that it replaces, {@code OldValues}; what a rollback undoes, {@code WriteSet}.
  *   <li>What a transaction or script need not log: {@code NetEffect}; where its temporary collections are, {@code Drafts}.
  *   <li>Which expired keys and fields one operation removes: {@code ExpiryRemoval}.
+ *   <li>Which keys belong to a lease: {@code LeaseMembers}; which keys are reserved for leases, {@code LeaseKeys}.
  *   <li>The time of an operation: {@code LogClock}.
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.
  *   <li>Which blocked client gets an element: {@code Waiters}; when it is served and told, {@code WaiterService}.

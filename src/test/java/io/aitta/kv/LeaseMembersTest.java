@@ -3,6 +3,8 @@ package io.aitta.kv;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.SetRequest;
+import java.util.stream.IntStream;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -21,7 +23,7 @@ class LeaseMembersTest {
 
     @BeforeEach
     void grant() {
-        run(Operation.newBuilder().setLease(LeaseOperation.newBuilder().setId(LEASE)));
+        run(Operation.newBuilder().setLease(LeaseOperation.newBuilder().setId(LEASE).setCreate(true)));
     }
 
     @Test
@@ -29,11 +31,11 @@ class LeaseMembersTest {
         for (int from = 0; from < LeaseMembers.MAX_KEYS; from += 5_000) {
             assertThat(attach(from, 5_000, 1).hasTransaction()).isTrue();
         }
-        assertThat(attach(0, 1, 2).hasTransaction()).as("a key that it has").isTrue();
+        assertThat(attach(0, 1, 1).hasTransaction()).as("a key that it has").isTrue();
         assertThat(attach(LeaseMembers.MAX_KEYS, 1, 1).getRejected().getReason())
                 .isEqualTo(ErrorReason.LEASE_LIMIT);
 
-        assertThat(end(LeaseMembers.MAX_KEYS).getLease()).isTrue();
+        end();
         assertThat(keys()).isZero();
     }
 
@@ -50,18 +52,30 @@ class LeaseMembersTest {
         assertThat(attach(1_000, 120, 1_000).getRejected().getMessage()).contains("200,000 bytes");
 
         assertThat(keys()).isEqualTo(90);
-        end(LeaseMembers.MAX_KEYS);
+        end();
         assertThat(keys()).isZero();
     }
 
     @Test
-    void aLeaseThatEndsInPartsTakesNoKeyAfterTheFirst() {
-        attach(0, 4, 1);
+    void attachingManyKeysAndDeletingThemTakesOnlyAFewReads() {
+        attach(0, 100, 1);
+        table.messages.clear();
+        var sets = IntStream.range(100, 1_100)
+                .mapToObj(i -> SetRequest.newBuilder().setKey(copyFromUtf8("k" + i)).setLease(LEASE))
+                .map(set -> Operations.encode(Operation.newBuilder().setSet(set), null));
+        assertThat(table.runAll(sets.toList())).hasSize(1_000).allMatch(Outcome::hasSet);
+        end();
 
-        assertThat(end(2).getLease()).isFalse();
-        assertThat(keys()).isEqualTo(2);
-        assertThat(attach(9, 1, 1).getRejected().getReason()).isEqualTo(ErrorReason.LEASE_NOT_FOUND);
-        assertThat(end(2).getLease()).isTrue();
+        assertThat(table.messages).hasSizeLessThan(100);
+    }
+
+    @Test
+    void aKeyThatIsAttachedAgainAndAgainCountsOnce() {
+        maxRequestBytes = 20_000;
+        for (int i = 0; i < 50; i++) {
+            assertThat(attach(0, 1, 1_000 + i).hasTransaction()).isTrue();
+        }
+        end();
         assertThat(keys()).isZero();
     }
 
@@ -77,9 +91,12 @@ class LeaseMembersTest {
         return run(Operation.newBuilder().setTransaction(request));
     }
 
-    private Outcome end(int limit) {
-        return run(Operation.newBuilder()
-                .setLease(LeaseOperation.newBuilder().setId(LEASE).setDeleteAtMost(limit)));
+    private void end() {
+        var lease = LeaseOperation.newBuilder().setId(LEASE);
+        var closed = run(Operation.newBuilder().setLease(lease.setClose(true))).getLease();
+        assertThat(attach(0, 1, 1).getRejected().getReason()).isEqualTo(ErrorReason.LEASE_NOT_FOUND);
+        lease.getDeleteBuilder().addAllKeys(closed.getKeysList()).setVersion(closed.getVersion()).setIsLast(true);
+        assertThat(run(Operation.newBuilder().setLease(lease)).hasLease()).isTrue();
     }
 
     private long keys() {

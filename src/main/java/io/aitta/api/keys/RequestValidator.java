@@ -102,7 +102,7 @@ public record RequestValidator(LimitSettings limits) {
         }
         feature(Feature.KEY_LEASES, field, table);
         if (!LeaseId.parse(id, field).isOf(call.context().user())) {
-            throw ApiException.inField(ErrorReason.LEASE_NOT_FOUND, field, LeaseMembers.notFound());
+            throw ApiException.inField(ErrorReason.LEASE_NOT_FOUND, field, LeaseMembers.NOT_FOUND);
         }
     }
 

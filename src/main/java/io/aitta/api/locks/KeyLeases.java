@@ -2,6 +2,7 @@ package io.aitta.api.locks;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import io.aitta.proto.record.v1.LeaseOutcome;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
@@ -24,11 +25,12 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Grants, renews and ends the leases of keys. Like a lock, such a lease has a key in its table, and a {@link LeaseRecord} in
- * {@code _meta} that measures its time. No transaction can change both, so a lease ends in three steps, which any node can continue:
+ * {@code _meta} that measures its time. No transaction can change both, so a lease ends in four steps, which any node can continue:
  *
  * <ol>
  *   <li>The record is marked as ended. From then on, every keep-alive fails.
- *   <li>One operation deletes the attached keys and the lease's own key ({@link LeaseMembers}). From then on, no key can be attached.
+ *   <li>The list of its keys is closed and read ({@link LeaseMembers}). From then on, no key can be attached.
+ *   <li>One operation deletes those keys, and the lease's own key.
  *   <li>The record is removed, unless it has changed since the first step: see {@link #adopt}.
  * </ol>
  *
@@ -46,8 +48,7 @@ public record KeyLeases(Environment environment) {
         /** Runs a transaction in its table, which may be {@code _meta}. */
         CompletionStage<TransactionResponse> run(TransactionRequest request);
 
-        /** Returns whether the operation is complete. */
-        CompletionStage<Boolean> run(String table, LeaseOperation operation);
+        CompletionStage<LeaseOutcome> run(String table, LeaseOperation operation);
 
         /** How often {@code _meta} has been recovered by force. */
         int recoveries();
@@ -86,7 +87,7 @@ public record KeyLeases(Environment environment) {
                     return run(record.replace(0, Optional.empty(), Optional.of(claim)));
                 })
                 .thenCompose(written ->
-                        environment.run(keys.table(), operationOn(keys).build()))
+                        environment.run(keys.table(), operationOn(keys).setCreate(true).build()))
                 // If that write was slow, the lease may have ended before it. Nothing would delete its keys then.
                 .thenCompose(created -> renewRecord(keys))
                 .thenCompose(isAlive -> isAlive
@@ -153,29 +154,43 @@ public record KeyLeases(Environment environment) {
     }
 
     private CompletionStage<Void> deleteKeys(LockKeys keys) {
-        return deleteKeys(keys, LeaseMembers.MAX_KEYS);
+        return environment
+                .run(keys.table(), operationOn(keys).setClose(true).build())
+                .thenCompose(closed -> closed.getVersion() == 0
+                        ? completedFuture(null)
+                        : deleteKeys(keys, closed.getVersion(), closed.getKeysList(), closed.getKeysCount()));
     }
 
     /**
      * Deletes all keys at once if that is possible. It may not be, as when their values have grown since they were attached. They are
-     * then deleted in parts, rather than never. This ends, because the first part closes the lease to further keys.
+     * then deleted in parts, rather than never.
      */
-    private CompletionStage<Void> deleteKeys(LockKeys keys, int limit) {
+    private CompletionStage<Void> deleteKeys(LockKeys keys, long version, List<ByteString> rest, int limit) {
+        int count = Math.min(limit, rest.size());
+        var deletion = LeaseOperation.Deletion.newBuilder()
+                .addAllKeys(rest.subList(0, count))
+                .setVersion(version)
+                .setIsLast(count == rest.size());
         return environment
-                .run(keys.table(), operationOn(keys).setDeleteAtMost(limit).build())
-                .handle((isComplete, failure) -> {
-                    if (failure == null) {
-                        return isComplete ? 0 : limit;
+                .run(keys.table(), operationOn(keys).setDelete(deletion).build())
+                .<CompletionStage<Void>>handle((outcome, failure) -> {
+                    if (failure != null) {
+                        ApiException error = ApiException.of(failure);
+                        boolean isTooMuch = error.reason() == ErrorReason.REQUEST_TOO_LARGE
+                                || error.reason() == ErrorReason.REQUEST_TOO_SLOW;
+                        if (!isTooMuch || count <= 1) {
+                            throw error;
+                        }
+                        return deleteKeys(keys, version, rest, Math.ceilDiv(count, SHRINK_FACTOR));
+                    } else if (outcome.getVersion() == 0) {
+                        return completedFuture(null);
+                    } else if (outcome.getVersion() != version || deletion.getIsLast()) {
+                        throw ApiException.of(
+                                ErrorReason.OVERLOADED, "the table was restored while the lease was ending; try again");
                     }
-                    ApiException error = ApiException.of(failure);
-                    boolean isTooMuch = error.reason() == ErrorReason.REQUEST_TOO_LARGE
-                            || error.reason() == ErrorReason.REQUEST_TOO_SLOW;
-                    if (!isTooMuch || limit == 1) {
-                        throw error;
-                    }
-                    return Math.max(1, limit / SHRINK_FACTOR);
+                    return deleteKeys(keys, version, rest.subList(count, rest.size()), limit);
                 })
-                .thenCompose(next -> next == 0 ? completedFuture(null) : deleteKeys(keys, next));
+                .thenCompose(next -> next);
     }
 
     /**

@@ -2,6 +2,9 @@ package io.aitta.api.locks;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import io.aitta.proto.record.v1.LeaseOutcome;
+import io.aitta.kv.KeySlots;
+import io.aitta.kv.LeaseMembers;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
@@ -13,7 +16,6 @@ import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
-import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Write;
@@ -108,7 +110,7 @@ public record LeaseService(
             }
 
             @Override
-            public CompletionStage<Boolean> run(String table, LeaseOperation operation) {
+            public CompletionStage<LeaseOutcome> run(String table, LeaseOperation operation) {
                 Call call = calls.get();
                 return step(() -> routing.acrossSwitch(
                         routing.now().table(table), call.deadlineNanos(), routes -> write(routes, operation, call)));
@@ -121,9 +123,8 @@ public record LeaseService(
         });
     }
 
-    private CompletionStage<Boolean> write(TableRoutes table, LeaseOperation lease, Call call) {
-        // The end of a lease finds its keys only when it runs, so it goes to the coordinator if the table has one.
-        SlotRange slots = lease.hasDeleteAtMost() ? SlotRange.ALL : LeaseKeys.SPAN.slots();
+    private CompletionStage<LeaseOutcome> write(TableRoutes table, LeaseOperation lease, Call call) {
+        SlotRange slots = KeySlots.of(LeaseMembers.keysOf(lease));
         byte[] operation =
                 Operations.encode(Operation.newBuilder().setLease(lease).setTable(validator.settings(table)), null);
         var writes = call.inOrder(List.of(Write.toKeys(table.idOf(slots), slots, operation)));

@@ -1,6 +1,5 @@
 package io.aitta.kv.rows;
 
-import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import java.nio.charset.StandardCharsets;
@@ -9,7 +8,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The reserved keys of a table's leases. Each lease has one, which lists the keys that are attached to it. It is an ordinary hash to
+ * The reserved keys of a table's leases. Each lease has one, which lists the keys that are attached to it. It is an ordinary set to
  * replication, transactions, backups and loads. But clients do not see it, and no range deletion or flush removes it: the partitions
  * are flushed one by one, so a key that is attached meanwhile would otherwise lose its lease and stay forever.
  */
@@ -47,11 +46,6 @@ public final class LeaseKeys {
     /** Whether a read of a span leaves out a key. Only a read of exactly {@link #SPAN} has the leases. */
     public static boolean isHidden(ByteString key, KeySpan read) {
         return contains(key) && !read.equals(SPAN);
-    }
-
-    /** The {@code StoredValue.lease} of the keys that are attached to a lease. Never 0. It is stored, so it must never change. */
-    public static long tagOf(String lease) {
-        return Hashing.murmur3_128().hashString(lease, StandardCharsets.UTF_8).asLong() | 1;
     }
 
     /** The parts of a span that have no leases. */

@@ -308,7 +308,7 @@ public abstract class KeySpace {
     /**
      * Like {@link #put}, for a key that belongs to a lease. Only on the primary.
      *
-     * @param lease see {@link LeaseKeys#tagOf}
+     * @param lease the new {@code StoredValue.lease}
      */
     public void putLeased(ByteString key, ByteString value, long expiresAtMillis, long lease) {
         throw new IllegalStateException("a read has tried to attach a key to a lease");

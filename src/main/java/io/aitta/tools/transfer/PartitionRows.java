@@ -2,6 +2,7 @@ package io.aitta.tools.transfer;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.kv.rows.LeaseKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.ByteText;
 import io.aitta.kv.rows.Chunks;
@@ -163,7 +164,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
         forEach(pump::write);
     }
 
-    /** Passes on the rows of all keys. The rows have no time to live. */
+    /** Passes on the rows of all keys but those of leases. The rows have no time to live. */
     void forEach(BiConsumer<Key, Row> out) throws IOException {
         var largeValues = new Cursor(0);
         var keys = new Cursor(isEmpty() ? size : keysPosition);
@@ -183,7 +184,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
             if (header.getKind() == Event.Kind.KIND_SET) {
                 out.accept(key, new Row(name, header.getValue(), OptionalLong.empty()));
             } else {
-                decode(header, rows, row -> out.accept(key, row));
+                decode(header, rows, LeaseKeys.contains(name) ? row -> {} : row -> out.accept(key, row));
                 largeValues = isPacked ? largeValues : rows;
             }
         }

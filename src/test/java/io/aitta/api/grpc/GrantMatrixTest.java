@@ -4,6 +4,8 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.proto.v1.GrantLeaseResponse;
+import io.aitta.proto.v1.KeepAliveResponse;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
@@ -380,6 +382,23 @@ class GrantMatrixTest {
     }
 
     @Test
+    void aLeaseServesOnlyTheUserWhoHasTakenIt() throws Exception {
+        var granted = send(writer, "GrantLease", "table: 'split' lease_millis: 3600000");
+        String id = GrantLeaseResponse.parseFrom(granted.get(0).bytes()).getLease();
+        String lease = "table: 'split' lease: '" + id + "'";
+        String attach = "table: 'split' then_operations {set {key: '%s' lease: '" + id + "'}}";
+        var table = aitta.client().table("split");
+        assertThat(send(writer, "Transaction", attach.formatted("leased"))).allMatch(reply -> reply.reason().equals("OK"));
+
+        assertThat(send(cart, "Transaction", attach.formatted("cart:leased"))).allMatch(reply -> reply.reason().equals("LEASE_NOT_FOUND"));
+        assertThat(KeepAliveResponse.parseFrom(send(cart, "KeepAlive", lease).get(0).bytes()).getAlive()).isFalse();
+        send(cart, "RevokeLease", lease);
+        assertThat(table.get("leased").await()).isPresent();
+        send(writer, "RevokeLease", lease);
+        assertThat(table.get("leased").await()).isEmpty();
+    }
+
+    @Test
     void usersWithTheSameRequestIdDoNotShareItsOutcome() throws Exception {
         String increment = "table: 'one' key: 'cart:counter' amount: 1 header {request_id: 'same'}";
         for (String token : List.of(cart, twoPrefixes, cart)) {
@@ -660,6 +679,8 @@ class GrantMatrixTest {
                 put(message, field, text(field, given.getOrDefault(name, "1")));
             } else if (name.equals("lease_millis") || name.equals("time_to_live_millis")) {
                 put(message, field, 3_600_000L);
+            } else if (name.equals("lease") && type.getName().matches("(KeepAlive|RevokeLease)Request")) {
+                put(message, field, "0".repeat(32));
             } else if (name.equals("exists")) {
                 put(message, field, true);
             } else if (field.getJavaType() == JavaType.MESSAGE

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.proto.record.v1.LeaseOutcome;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
@@ -75,6 +76,19 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
     }
 
     @Test
+    void theKeysOfTheTableBeforeARestoreDoNotStandForThoseAfterIt() {
+        grant();
+        MemoryState backup = table;
+        table = new MemoryState();
+        run("jobs", LeaseOperation.newBuilder().setId(ID.text()).setCreate(true).build());
+        beforeOperation = operation -> table = operation.hasDelete() ? backup : table;
+        assertThatThrownBy(leases.revoke(KEYS).toCompletableFuture()::join).hasMessageContaining("restored");
+
+        passes(0, 2);
+        assertThat(keys()).isZero();
+    }
+
+    @Test
     void theKeysOfALeaseWhoseRecordARecoveryHasLostStayForTheWholeLease() {
         grant();
         meta = new MemoryState();
@@ -129,7 +143,7 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
     void keysThatAreTooLargeForOneOperationAreDeletedInParts() {
         grant();
         beforeOperation = operation -> {
-            if (operation.getDeleteAtMost() > 1) {
+            if (operation.getDelete().getKeysCount() > 1) {
                 throw ApiException.of(ErrorReason.REQUEST_TOO_LARGE, "too large");
             }
         };
@@ -214,7 +228,7 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
     }
 
     @Override
-    public CompletionStage<Boolean> run(String name, LeaseOperation lease) {
+    public CompletionStage<LeaseOutcome> run(String name, LeaseOperation lease) {
         return CompletableFuture.completedFuture(lease).thenApply(operation -> {
             beforeOperation.accept(operation);
             var outcome = run(table, Operations.encode(Operation.newBuilder().setLease(operation), null));

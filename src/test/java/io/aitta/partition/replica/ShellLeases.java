@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import static io.aitta.sim.World.MILLI;
 
+import io.aitta.proto.record.v1.LeaseOutcome;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
@@ -220,7 +221,7 @@ final class ShellLeases {
                     world.check(sentNanos <= goneNanos, () -> this + " has taken a key after its end");
                     attached.add(key);
                 } else if (ApiException.of(failure).reason() == ErrorReason.LEASE_NOT_FOUND) {
-                    onGone();
+                    checkMayEnd(world.now());
                 }
             }));
         }
@@ -319,18 +320,17 @@ final class ShellLeases {
         }
 
         @Override
-        public CompletionStage<Boolean> run(String table, LeaseOperation lease) {
-            var operation = Operation.newBuilder().setLease(lease);
-            if (!lease.hasDeleteAtMost()) {
-                return send(operation).thenApply(Outcome::getLease);
+        public CompletionStage<LeaseOutcome> run(String table, LeaseOperation lease) {
+            var done = send(Operation.newBuilder().setLease(lease)).thenApply(Outcome::getLease);
+            if (lease.hasCreate()) {
+                return done;
+            } else if (world.planted == ShellBug.FAILED_END_IS_NOT_REPEATED) {
+                return done.exceptionally(failure -> LeaseOutcome.getDefaultInstance());
+            } else if (world.planted == ShellBug.ENDED_LEASE_TAKES_KEYS && lease.hasDelete()) {
+                return done.thenCompose(deleted ->
+                        run(table, lease.toBuilder().setCreate(true).build()).thenApply(created -> deleted));
             }
-            var ended = send(operation, SlotRange.ALL).thenApply(Outcome::getLease);
-            return switch (world.planted) {
-                case FAILED_END_IS_NOT_REPEATED -> ended.exceptionally(failure -> true);
-                case ENDED_LEASE_TAKES_KEYS ->
-                    ended.thenCompose(done -> run(table, lease.toBuilder().clearDeleteAtMost().build()));
-                default -> ended;
-            };
+            return done;
         }
 
         @Override
@@ -339,10 +339,7 @@ final class ShellLeases {
         }
 
         private CompletionStage<Outcome> send(Operation.Builder operation) {
-            return send(operation, KeySlots.of(Operations.keysOf(operation.build(), DataCommands.TABLE)));
-        }
-
-        private CompletionStage<Outcome> send(Operation.Builder operation, SlotRange slots) {
+            SlotRange slots = KeySlots.of(Operations.keysOf(operation.build(), DataCommands.TABLE));
             return send(Write.toKeys(world.node(process.id).ownerOf(""), slots, encode(operation)));
         }
 

@@ -1,5 +1,6 @@
 package io.aitta.tools.backup.restore;
 
+import io.aitta.kv.rows.LeaseKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.space.Turns;
 import io.aitta.platform.config.OwnerOnly;
@@ -55,7 +56,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
         this.source = source;
         this.table = table;
         this.directory = directory;
-        this.isWanted = isWanted;
+        this.isWanted = isWanted.and(key -> !LeaseKeys.contains(key));
         this.warnings = warnings;
     }
 

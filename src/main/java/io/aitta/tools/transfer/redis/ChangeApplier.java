@@ -1,5 +1,6 @@
 package io.aitta.tools.transfer.redis;
 
+import io.aitta.kv.rows.LeaseKeys;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
@@ -114,7 +115,7 @@ final class ChangeApplier implements TableFollower.Copy {
         for (Event change : Lists.reverse(changes)) {
             if (change.getKind() == Event.Kind.KIND_RANGE_DELETED) {
                 deletions.add(change);
-            } else if (!copy.isInCopy(change, change.getKey()) && !isDeleted(change.getKey(), deletions)) {
+            } else if (!LeaseKeys.contains(change.getKey()) && !copy.isInCopy(change, change.getKey()) && !isDeleted(change.getKey(), deletions)) {
                 others.add(change);
             }
         }

@@ -191,7 +191,8 @@ public final class LeaseMembers {
             list.visit(FIRST_MEMBER, added.name, false, collect);
         }
         List<Member> stale = sample.stream()
-                .filter(member -> keys.get(member.key()).map(StoredValue::getLease).orElse(0L) != leaseOf(member))
+                .filter(member ->
+                        keys.get(member.key()).map(StoredValue::getLease).orElse(0L) != leaseOf(member))
                 .toList();
         for (int i = 0; i < stale.size() && (i < DROPPED || isOverfull(added)); i++) {
             list.remove(stale.get(i).name);

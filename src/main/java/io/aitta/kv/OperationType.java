@@ -2,13 +2,13 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.proto.record.v1.LeaseOperation;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Protos;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
+import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Operation.KindCase;
 import io.aitta.proto.record.v1.Outcome;
@@ -78,7 +78,8 @@ record OperationType(
                 new OperationType(
                         (operation, commands) -> LeaseMembers.keysOf(operation.getLease()),
                         (operation, commands) -> operation.getLease().hasCreate(),
-                        (operation, commands) -> operation.getLease().getStepCase() != LeaseOperation.StepCase.STEP_NOT_SET,
+                        (operation, commands) ->
+                                operation.getLease().getStepCase() != LeaseOperation.StepCase.STEP_NOT_SET,
                         (operation, commands, keys, outcome) ->
                                 outcome.setLease(LeaseMembers.run(keys, operation.getLease()))));
         // An unbounded range is valid and covers all keys.

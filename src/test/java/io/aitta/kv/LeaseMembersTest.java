@@ -3,14 +3,14 @@ package io.aitta.kv;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.SetRequest;
-import java.util.stream.IntStream;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TransactionRequest;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -23,7 +23,8 @@ class LeaseMembersTest {
 
     @BeforeEach
     void grant() {
-        run(Operation.newBuilder().setLease(LeaseOperation.newBuilder().setId(LEASE).setCreate(true)));
+        run(Operation.newBuilder()
+                .setLease(LeaseOperation.newBuilder().setId(LEASE).setCreate(true)));
     }
 
     @Test
@@ -61,7 +62,8 @@ class LeaseMembersTest {
         attach(0, 100, 1);
         table.messages.clear();
         var sets = IntStream.range(100, 1_100)
-                .mapToObj(i -> SetRequest.newBuilder().setKey(copyFromUtf8("k" + i)).setLease(LEASE))
+                .mapToObj(i ->
+                        SetRequest.newBuilder().setKey(copyFromUtf8("k" + i)).setLease(LEASE))
                 .map(set -> Operations.encode(Operation.newBuilder().setSet(set), null));
         assertThat(table.runAll(sets.toList())).hasSize(1_000).allMatch(Outcome::hasSet);
         end();
@@ -95,7 +97,10 @@ class LeaseMembersTest {
         var lease = LeaseOperation.newBuilder().setId(LEASE);
         var closed = run(Operation.newBuilder().setLease(lease.setClose(true))).getLease();
         assertThat(attach(0, 1, 1).getRejected().getReason()).isEqualTo(ErrorReason.LEASE_NOT_FOUND);
-        lease.getDeleteBuilder().addAllKeys(closed.getKeysList()).setVersion(closed.getVersion()).setIsLast(true);
+        lease.getDeleteBuilder()
+                .addAllKeys(closed.getKeysList())
+                .setVersion(closed.getVersion())
+                .setIsLast(true);
         assertThat(run(Operation.newBuilder().setLease(lease)).hasLease()).isTrue();
     }
 
@@ -104,7 +109,7 @@ class LeaseMembersTest {
     }
 
     private Outcome run(Operation.Builder operation) {
-        return table.run(
-                Operations.encode(operation.setTable(Commands.TABLE.toBuilder().setMaxRequestBytes(maxRequestBytes)), null));
+        return table.run(Operations.encode(
+                operation.setTable(Commands.TABLE.toBuilder().setMaxRequestBytes(maxRequestBytes)), null));
     }
 }

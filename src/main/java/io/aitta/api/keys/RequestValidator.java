@@ -1,12 +1,12 @@
 package io.aitta.api.keys;
 
-import io.aitta.api.TableSnapshot;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.TableNames;
 import io.aitta.api.TableRoutes;
+import io.aitta.api.TableSnapshot;
 import io.aitta.common.Feature;
 import io.aitta.common.Names;
 import io.aitta.kv.LeaseMembers;

@@ -2,7 +2,6 @@ package io.aitta.api.locks;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import io.aitta.proto.record.v1.LeaseOutcome;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
@@ -10,6 +9,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.LeaseMembers;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.LeaseOutcome;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -86,8 +86,8 @@ public record KeyLeases(Environment environment) {
                     }
                     return run(record.replace(0, Optional.empty(), Optional.of(claim)));
                 })
-                .thenCompose(written ->
-                        environment.run(keys.table(), operationOn(keys).setCreate(true).build()))
+                .thenCompose(written -> environment.run(
+                        keys.table(), operationOn(keys).setCreate(true).build()))
                 // If that write was slow, the lease may have ended before it. Nothing would delete its keys then.
                 .thenCompose(created -> renewRecord(keys))
                 .thenCompose(isAlive -> isAlive

@@ -2,9 +2,6 @@ package io.aitta.api.locks;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import io.aitta.proto.record.v1.LeaseOutcome;
-import io.aitta.kv.KeySlots;
-import io.aitta.kv.LeaseMembers;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
@@ -15,11 +12,14 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySlots;
+import io.aitta.kv.LeaseMembers;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.LeaseOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;

@@ -2,10 +2,10 @@ package io.aitta.tools.transfer;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.kv.rows.LeaseKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.ByteText;
 import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.BackupEnd;

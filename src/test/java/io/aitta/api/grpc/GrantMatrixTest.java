@@ -4,8 +4,6 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.proto.v1.GrantLeaseResponse;
-import io.aitta.proto.v1.KeepAliveResponse;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
@@ -33,6 +31,8 @@ import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.proto.v1.GrantLeaseResponse;
+import io.aitta.proto.v1.KeepAliveResponse;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.OptionsProto;
 import io.aitta.proto.v1.ScanResponse;
@@ -388,10 +388,15 @@ class GrantMatrixTest {
         String lease = "table: 'split' lease: '" + id + "'";
         String attach = "table: 'split' then_operations {set {key: '%s' lease: '" + id + "'}}";
         var table = aitta.client().table("split");
-        assertThat(send(writer, "Transaction", attach.formatted("leased"))).allMatch(reply -> reply.reason().equals("OK"));
+        assertThat(send(writer, "Transaction", attach.formatted("leased")))
+                .allMatch(reply -> reply.reason().equals("OK"));
 
-        assertThat(send(cart, "Transaction", attach.formatted("cart:leased"))).allMatch(reply -> reply.reason().equals("LEASE_NOT_FOUND"));
-        assertThat(KeepAliveResponse.parseFrom(send(cart, "KeepAlive", lease).get(0).bytes()).getAlive()).isFalse();
+        assertThat(send(cart, "Transaction", attach.formatted("cart:leased")))
+                .allMatch(reply -> reply.reason().equals("LEASE_NOT_FOUND"));
+        assertThat(KeepAliveResponse.parseFrom(
+                                send(cart, "KeepAlive", lease).get(0).bytes())
+                        .getAlive())
+                .isFalse();
         send(cart, "RevokeLease", lease);
         assertThat(table.get("leased").await()).isPresent();
         send(writer, "RevokeLease", lease);

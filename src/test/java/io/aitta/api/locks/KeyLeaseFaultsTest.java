@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.proto.record.v1.LeaseOutcome;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
@@ -15,6 +14,7 @@ import io.aitta.kv.MemoryTable;
 import io.aitta.kv.Operations;
 import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.LeaseOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -208,7 +208,10 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
     private List<Row> rowsOf(List<ByteString> keys) {
         var rows = new ArrayList<Row>();
         for (ByteString key : keys) {
-            var read = run(new LockKeys("_meta", key).read().build()).toCompletableFuture().join().getResults(0);
+            var read = run(new LockKeys("_meta", key).read().build())
+                    .toCompletableFuture()
+                    .join()
+                    .getResults(0);
             if (read.getExisted()) {
                 rows.add(new Row(key, new Value(read.getValue().toByteArray(), read.getVersion(), 0)));
             }

@@ -2,7 +2,6 @@ package io.aitta.partition.replica;
 
 import static io.aitta.sim.World.MILLI;
 
-import io.aitta.proto.record.v1.LeaseOutcome;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
@@ -21,6 +20,7 @@ import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.LeaseOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -102,7 +102,8 @@ final class ShellLeases {
                 () -> leases.stream().allMatch(lease -> lease.observedNanos >= noRecordsNanos));
         world.trace(
                 "%d leases had %d keys",
-                leases.size(), leases.stream().mapToInt(lease -> lease.attached.size()).sum());
+                leases.size(),
+                leases.stream().mapToInt(lease -> lease.attached.size()).sum());
     }
 
     private void atAnyNode(Consumer<Node> action) {
@@ -246,7 +247,10 @@ final class ShellLeases {
             var read = new ArrayList<>(leased);
             read.addAll(staying);
             var request = reading(TABLE, read).toBuilder();
-            request.addComparesBuilder().setKey(keys.key()).getConditionBuilder().setExists(true);
+            request.addComparesBuilder()
+                    .setKey(keys.key())
+                    .getConditionBuilder()
+                    .setExists(true);
             request.addAllElseOperations(request.getThenOperationsList());
             atAnyNode(node -> node.run(request.build()).thenAccept(response -> {
                 var found = read.stream()
@@ -256,7 +260,8 @@ final class ShellLeases {
                 if (response.getSucceeded()) {
                     world.check(found.containsAll(expected), () -> this + " has lost only some of its keys");
                     // A grant that has failed may create the lease's own key too late.
-                    world.check(sentNanos <= goneNanos || !isGranted, () -> "the keys of " + this + " have outlived it");
+                    world.check(
+                            sentNanos <= goneNanos || !isGranted, () -> "the keys of " + this + " have outlived it");
                 } else {
                     world.check(leased.stream().noneMatch(found::contains), () -> "a key has outlived " + this);
                     onGone();
@@ -290,7 +295,8 @@ final class ShellLeases {
                 for (int i = 0; i < records.size(); i++) {
                     TransactionResult found = read.getResults(i);
                     if (found.getExisted()) {
-                        rows.add(new Row(records.get(i), new Value(found.getValue().toByteArray(), found.getVersion(), 0)));
+                        rows.add(new Row(
+                                records.get(i), new Value(found.getValue().toByteArray(), found.getVersion(), 0)));
                     }
                 }
                 noRecordsNanos = rows.isEmpty() ? Math.max(noRecordsNanos, sentNanos) : noRecordsNanos;
@@ -307,12 +313,14 @@ final class ShellLeases {
 
         CompletionStage<Outcome> set(ByteString key, String lease) {
             lastWriteNanos = world.now();
-            return send(Operation.newBuilder().setSet(SetRequest.newBuilder().setKey(key).setLease(lease)));
+            return send(Operation.newBuilder()
+                    .setSet(SetRequest.newBuilder().setKey(key).setLease(lease)));
         }
 
         @Override
         public CompletionStage<TransactionResponse> run(TransactionRequest request) {
-            var operation = Operation.newBuilder().setTransaction(request.toBuilder().clearTable());
+            var operation =
+                    Operation.newBuilder().setTransaction(request.toBuilder().clearTable());
             return (request.getTable().equals(TABLE)
                             ? send(operation)
                             : send(Write.toPartition(PartitionId.META, encode(operation))))
@@ -349,15 +357,19 @@ final class ShellLeases {
 
         private CompletionStage<Outcome> send(Write write) {
             var response = new CompletableFuture<Outcome>();
-            process.write(write, LEASE, reply -> process.virtual.execute(() -> {
-                if (!(reply instanceof WriteReply.Done done)) {
-                    response.completeExceptionally(ApiException.of(ErrorReason.NO_PRIMARY, "simulated"));
-                } else if (done.decode().hasRejected()) {
-                    response.completeExceptionally(ApiException.rejectedByReplica(done.decode().getRejected()));
-                } else {
-                    response.complete(done.decode());
-                }
-            }));
+            process.write(
+                    write,
+                    LEASE,
+                    reply -> process.virtual.execute(() -> {
+                        if (!(reply instanceof WriteReply.Done done)) {
+                            response.completeExceptionally(ApiException.of(ErrorReason.NO_PRIMARY, "simulated"));
+                        } else if (done.decode().hasRejected()) {
+                            response.completeExceptionally(
+                                    ApiException.rejectedByReplica(done.decode().getRejected()));
+                        } else {
+                            response.complete(done.decode());
+                        }
+                    }));
             return response;
         }
     }

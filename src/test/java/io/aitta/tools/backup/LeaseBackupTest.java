@@ -97,24 +97,37 @@ class LeaseBackupTest extends BackupFixture {
     }
 
     private static List<String> keys() {
-        return content(TABLE).keySet().stream().map(ByteString::toStringUtf8).sorted().toList();
+        return content(TABLE).keySet().stream()
+                .map(ByteString::toStringUtf8)
+                .sorted()
+                .toList();
     }
 
     private String grant() {
-        return kv.grantLease(GrantLeaseRequest.newBuilder().setTable(TABLE).setLeaseMillis(3_600_000).build()).getLease();
+        return kv.grantLease(GrantLeaseRequest.newBuilder()
+                        .setTable(TABLE)
+                        .setLeaseMillis(3_600_000)
+                        .build())
+                .getLease();
     }
 
     private void attach(String lease, List<String> keys) {
         var request = MultiSetRequest.newBuilder().setTable(TABLE);
-        keys.forEach(key -> request.addEntriesBuilder().setKey(copyFromUtf8(key)).setLease(lease));
+        keys.forEach(
+                key -> request.addEntriesBuilder().setKey(copyFromUtf8(key)).setLease(lease));
         assertThat(kv.multiSet(request.build()).getWritesList()).noneMatch(write -> write.hasError());
     }
 
     private boolean isAlive(String lease) {
-        return kv.keepAlive(KeepAliveRequest.newBuilder().setTable(TABLE).setLease(lease).build()).getAlive();
+        return kv.keepAlive(KeepAliveRequest.newBuilder()
+                        .setTable(TABLE)
+                        .setLease(lease)
+                        .build())
+                .getAlive();
     }
 
     private void revoke(String lease) {
-        kv.revokeLease(RevokeLeaseRequest.newBuilder().setTable(TABLE).setLease(lease).build());
+        kv.revokeLease(
+                RevokeLeaseRequest.newBuilder().setTable(TABLE).setLease(lease).build());
     }
 }

@@ -1,7 +1,7 @@
 package io.aitta.tools.backup.restore;
 
-import io.aitta.kv.rows.LeaseKeys;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.space.Turns;
 import io.aitta.platform.config.OwnerOnly;
 import io.aitta.tools.backup.BackupCreator;

@@ -1,6 +1,5 @@
 package io.aitta.tools.transfer.redis;
 
-import io.aitta.kv.rows.LeaseKeys;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
@@ -8,6 +7,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.v1.Event;
 import io.aitta.redis.codec.RedisEdits;
@@ -115,7 +115,9 @@ final class ChangeApplier implements TableFollower.Copy {
         for (Event change : Lists.reverse(changes)) {
             if (change.getKind() == Event.Kind.KIND_RANGE_DELETED) {
                 deletions.add(change);
-            } else if (!LeaseKeys.contains(change.getKey()) && !copy.isInCopy(change, change.getKey()) && !isDeleted(change.getKey(), deletions)) {
+            } else if (!LeaseKeys.contains(change.getKey())
+                    && !copy.isInCopy(change, change.getKey())
+                    && !isDeleted(change.getKey(), deletions)) {
                 others.add(change);
             }
         }

@@ -81,7 +81,14 @@ final class Holdings {
         @Override
         public RetryableCall<?, ?, Boolean> renewal() {
             var request = KeepAliveRequest.newBuilder().setTable(table).setLease(id);
-            return call(KvGrpc.getKeepAliveMethod(), place(), request, KeepAliveResponse::getAlive);
+            // An extension without a response does no harm, so it is reported as a failure, and not as an unknown
+            // outcome.
+            return new RetryableCall.Single<>(
+                    KvGrpc.getKeepAliveMethod(),
+                    IdempotencyLevel.NO_SIDE_EFFECTS,
+                    place(),
+                    request,
+                    KeepAliveResponse::getAlive);
         }
 
         @Override

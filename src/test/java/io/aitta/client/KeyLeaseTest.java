@@ -54,6 +54,24 @@ class KeyLeaseTest extends SingleNodeFixture {
     }
 
     @Test
+    void renewalsKeepAKeyBeyondTheDurationOfItsLease() {
+        // On a slow machine, a short lease can be lost. The next round then has a longer one.
+        boolean isKept = false;
+        for (var duration = Duration.ofSeconds(1); !isKept; duration = duration.multipliedBy(3)) {
+            try (var lease = table.lease(duration)) {
+                var written = table.set("a", "1", SetOptions.DEFAULT.attachedTo(lease));
+                Await.pass(duration.multipliedBy(3).dividedBy(2));
+                written.handle((result, leaseHasEnded) -> true).join();
+                boolean exists = table.exists("a").await();
+                isKept = lease.isHeld();
+                assertThat(exists || !isKept)
+                        .as("the key of a held lease exists")
+                        .isTrue();
+            }
+        }
+    }
+
+    @Test
     void closingTheClientReportsTheLossAndRevokesTheLease() {
         KeyLease lease;
         try (var client = AittaClient.builder().endpoints(endpoints()).build()) {

@@ -1,6 +1,5 @@
 package io.aitta.tools.cli.keys;
 
-import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.SetOptions;
 import io.aitta.tools.cli.command.CliCommand;
@@ -64,7 +63,7 @@ final class LeaseCommand extends CommandGroup {
                         + "It fails if the cluster is unavailable for a minute."
             },
             footerHeading = "JSON: {\"lease\",\"alive\"}",
-            footer = {"  aitta lease keep-alive 5f3a9c", "  aitta lease keep-alive 5f3a9c --every 6s"})
+            footer = {"  aitta lease keep-alive $LEASE", "  aitta lease keep-alive $LEASE --every 6s"})
     static final class KeepAliveCommand extends CliCommand {
         @Parameters(paramLabel = "ID", description = "What 'aitta lease grant' has printed.")
         private String id;
@@ -89,20 +88,11 @@ final class LeaseCommand extends CommandGroup {
 
         private boolean isAliveUntilCtrlC(Duration pause) {
             AittaTable table = table();
-            return Polling.poll(Optional.empty(), pause, () -> {
-                        try {
-                            return table.keepAlive(id).await()
-                                    ? Polling.Status.<Boolean>pending("alive")
-                                    : Polling.Status.done(false);
-                        } catch (AittaException.OutcomeUnknown e) {
-                            if (Thread.currentThread().isInterrupted()) {
-                                throw e;
-                            }
-                            // The next extension makes up for this one.
-                            throw new AittaException.Unavailable(e.reason(), e.getMessage(), null, e);
-                        }
-                    })
-                    .interrupted();
+            Polling.Result<String> result = Polling.poll(
+                    Optional.empty(),
+                    pause,
+                    () -> table.keepAlive(id).await() ? Polling.Status.pending("alive") : Polling.Status.done("ended"));
+            return result.interrupted();
         }
     }
 
@@ -113,7 +103,7 @@ final class LeaseCommand extends CommandGroup {
                 "Prints OK, even if the lease has ended already."
             },
             footerHeading = "JSON: {\"done\"}",
-            footer = "  aitta lease revoke 5f3a9c")
+            footer = "  aitta lease revoke $LEASE")
     static final class RevokeCommand extends CliCommand {
         @Parameters(paramLabel = "ID", description = "What 'aitta lease grant' has printed.")
         private String id;

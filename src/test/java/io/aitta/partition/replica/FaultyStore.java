@@ -1,9 +1,11 @@
 package io.aitta.partition.replica;
 
+import com.google.common.collect.Iterables;
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.ReadTime;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
@@ -15,6 +17,7 @@ import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import java.lang.reflect.InvocationTargetException;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -63,6 +66,10 @@ final class FaultyStore {
                         real,
                         "replica",
                         arguments -> ignoringLoggedTime(real.replica((PartitionId) arguments[0])));
+            case TORN_SNAPSHOT ->
+                replace(Store.class, real, "replica", arguments -> pinningTooEarly(real, (PartitionId) arguments[0]));
+            case RANGE_MISSES_LOCKED_INSERT ->
+                replace(Store.class, real, "replica", arguments -> ignoringLockedInserts(real.replica((PartitionId) arguments[0])));
             default -> real;
         };
     }
@@ -89,6 +96,38 @@ final class FaultyStore {
                         (ReadTime) arguments[2],
                         LockedKeys.NONE,
                         (Runnable) arguments[4]));
+    }
+
+    @SuppressWarnings("unchecked")
+    private static ReplicaStore ignoringLockedInserts(ReplicaStore real) {
+        return replace(ReplicaStore.class, real, "get", arguments -> {
+            var locks = ((LockedKeys) arguments[3]).message();
+            var existing = Iterables.filter(locks.getKeysList(), key -> real.rows().get(RowLayout.value(key)) != null);
+            return real.get(
+                    (List<GetOperation>) arguments[0],
+                    DataCommands.TABLE,
+                    (ReadTime) arguments[2],
+                    new LockedKeys(locks.toBuilder().clearKeys().addAllKeys(existing).build()),
+                    (Runnable) arguments[4]);
+        });
+    }
+
+    /** Partition 0 pins correctly, so that the snapshot is torn, and not only stale. */
+    private static ReplicaStore pinningTooEarly(Store store, PartitionId id) {
+        var real = store.replica(id);
+        var early = new ArrayDeque<ReplicaStore.PinnedState>();
+        var applying = replace(ReplicaStore.class, real, "apply", arguments -> {
+            var entry = (DecodedEntry) arguments[2];
+            var effects = entry.effects();
+            if (effects.hasAppliedWrites() && effects.getPinsList().stream().anyMatch(pin -> pin.getLifetimeMillis() > 0) && early.isEmpty()) {
+                early.add(real.pin());
+            }
+            real.apply((Long) arguments[0], (Long) arguments[1], entry);
+            return null;
+        });
+        return id.partition() == 0
+                ? real
+                : replace(ReplicaStore.class, applying, "pin", none -> early.isEmpty() ? real.pin() : early.remove());
     }
 
     @SuppressWarnings("unchecked")

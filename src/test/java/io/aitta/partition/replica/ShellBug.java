@@ -55,6 +55,12 @@ enum ShellBug {
     MOVE_LOSES_LOCKS(null),
     /** Any replica serves the read attempt of a script that may write. */
     SCRIPTS_READ_SECONDARIES(Kind.ISOLATION),
+    /** A partition pins its state without the write set that has arrived with the pin, so the snapshot has half a transaction. */
+    TORN_SNAPSHOT(Kind.TRANSFER),
+    /** The read of a range waits only for the locked keys that exist already. */
+    RANGE_MISSES_LOCKED_INSERT(Kind.TRANSFER),
+    /** In place of a range's digest, a transaction compares the versions of the keys that it has read. */
+    CONDITION_MISSES_PHANTOMS(Kind.TRANSFER),
     /** A child does not find the request ids that it has inherited or written. */
     CHILD_FORGETS_REQUEST_IDS(null),
     /** A partition finds its own request ids, but its table's coordinator does not. */
@@ -103,6 +109,10 @@ enum ShellBug {
 
     boolean needsTimedClients() {
         return compareTo(READS_EXPIRE_BY_THE_CLOCK) >= 0 && compareTo(STARTS_BY_ITS_OWN_CLOCK) <= 0;
+    }
+
+    boolean needsRanges() {
+        return compareTo(TORN_SNAPSHOT) >= 0 && compareTo(CONDITION_MISSES_PHANTOMS) <= 0;
     }
 
     boolean needsPlainClients() {

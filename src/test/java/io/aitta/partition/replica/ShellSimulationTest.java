@@ -97,6 +97,15 @@ class ShellSimulationTest {
     }
 
     @Test
+    @Simulator(minSeeds = 2, weight = 2)
+    void rangesAndSnapshotsAreStrictlySerializable() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "ranges", world -> {
+            world.hasOnlyRanges = true;
+            world.hasTrouble = world.hasMoves || seed % 3 > 0;
+        }));
+    }
+
+    @Test
     void anIdlePartitionDeletesItsRequestIdsAfterTenMinutesWhateverTheClocksShow() {
         try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
             world.checkpointInterval = Duration.ofMinutes(5);
@@ -251,6 +260,7 @@ class ShellSimulationTest {
     private List<String> run(long seed, ShellBug planted, String name) {
         return run(seed, planted, name, world -> {
             world.hasScripts = planted == ShellBug.SCRIPTS_READ_SECONDARIES;
+            world.hasOnlyRanges = planted.needsRanges();
             world.hasPlainClients = planted.needsPlainClients();
             world.hasTimedClients = planted.needsTimedClients();
             world.clocks.faults = planted.clockFaults();

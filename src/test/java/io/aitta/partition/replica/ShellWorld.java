@@ -77,6 +77,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     private final List<ShellLeases> leases = new ArrayList<>();
     private final List<ShellExpiry> expiries = new ArrayList<>();
     private final List<ShellMaintenance> maintenances = new ArrayList<>();
+    private final List<ShellRanges> ranges = new ArrayList<>();
     private final Set<String> versions = new HashSet<>();
 
     /** The highest acknowledged version of each key. */
@@ -114,6 +115,9 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
 
     /** Whether {@link ShellLocks} are the only clients. */
     boolean hasOnlyLocks;
+
+    /** Whether {@link ShellRanges} are the only clients. */
+    boolean hasOnlyRanges;
 
     /** Whether nodes, disks and links fail. Without that, {@link ShellLocks} also check the order of their grants. */
     boolean hasTrouble = true;
@@ -159,6 +163,11 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     }
 
     private void startClients() {
+        if (hasOnlyRanges) {
+            ranges.add(new ShellRanges(this));
+            ranges.forEach(ShellRanges::begin);
+            return;
+        }
         if (hasOnlyLocks) {
             locks.add(new ShellLocks(this));
             locks.forEach(ShellLocks::begin);
@@ -251,6 +260,7 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     }
 
     private void expectSuccess() {
+        ranges.forEach(scenario -> scenario.finish(SETTLING));
         expectPlainClientsToSucceed();
         leases.forEach(scenario -> scenario.finish(SETTLING));
         expiries.forEach(ShellExpiry::expectSuccess);

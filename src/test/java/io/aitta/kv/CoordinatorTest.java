@@ -9,6 +9,7 @@ import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.coordinator.TurnMessage;
 import io.aitta.kv.coordinator.TurnSummary;
@@ -62,6 +63,19 @@ class CoordinatorTest {
                 .containsExactly(0, 1);
         assertThat(table.partitions.get(1).read(b)).contains("1");
         assertThat(table.partitions).noneMatch(partition -> LockedKeys.holdsAny(partition.applied.getLocks()));
+    }
+
+    /** Nobody would close these pins, and a client's retries would use up the table's limit. */
+    @Test
+    void aSnapshotPinsNothingWhileAPartitionIsKnownToBeDown() {
+        table.down.add(1);
+        table.run("mset", a, 1, b, 2);
+        table.messages.clear();
+
+        var outcome = table.run(Pins.take(ByteString.copyFromUtf8("name"), SlotRange.ALL, 60_000));
+
+        assertThat(outcome.hasPinned()).isFalse();
+        assertThat(table.lockRequests()).allMatch(lock -> lock.getPinsCount() == 0);
     }
 
     @Test

@@ -133,9 +133,17 @@ final class TurnRows {
 
     /** Needs the pin of every partition that owns some slots of a snapshot. */
     boolean needPins(PinOperation snapshot) {
+        var needed = partitionsOf(SlotRanges.decode(snapshot.getSlots())).stream()
+                .map(this::lockSetOf)
+                .toList();
+        // Each attempt would leave pins in the other partitions, which nobody can read or close.
+        for (var lockSet : needed) {
+            if (lockSet.outage() != null && !lockSet.needPin(snapshot.getPin())) {
+                return note(lockSet, false);
+            }
+        }
         boolean isMet = true;
-        for (int partition : partitionsOf(SlotRanges.decode(snapshot.getSlots()))) {
-            var lockSet = lockSetOf(partition);
+        for (var lockSet : needed) {
             isMet &= note(lockSet, lockSet.needPin(snapshot.getPin()));
         }
         return isMet;

@@ -9,7 +9,6 @@ import static io.aitta.partition.replica.ShellRanges.TAGS;
 import com.google.common.collect.Maps;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
@@ -173,7 +172,7 @@ final class RangeWriter implements ShellRanges.Client {
                 var results = response.getResultsList().stream()
                         .map(RangeWriter::describe)
                         .toList();
-                String text = TextFormat.printer().emittingSingleLine(true).printToString(request);
+                String text = request.toString().replaceAll("\\s+", " ");
                 scenario.history.add(
                         beginNanos,
                         world.now(),

@@ -1,8 +1,5 @@
 package io.aitta.kv.coordinator;
 
-import io.aitta.proto.v1.TurnNumber;
-import io.aitta.kv.rows.SlotRanges;
-import io.aitta.proto.record.v1.PinOperation;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -15,13 +12,16 @@ import io.aitta.kv.coordinator.TurnMessage.LockResponse;
 import io.aitta.kv.coordinator.TurnMessage.ReadRows;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.PartitionIndex;
+import io.aitta.proto.record.v1.PinOperation;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.WatchedKey;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

@@ -69,7 +69,11 @@ final class FaultyStore {
             case TORN_SNAPSHOT ->
                 replace(Store.class, real, "replica", arguments -> pinningTooEarly(real, (PartitionId) arguments[0]));
             case RANGE_MISSES_LOCKED_INSERT ->
-                replace(Store.class, real, "replica", arguments -> ignoringLockedInserts(real.replica((PartitionId) arguments[0])));
+                replace(
+                        Store.class,
+                        real,
+                        "replica",
+                        arguments -> ignoringLockedInserts(real.replica((PartitionId) arguments[0])));
             default -> real;
         };
     }
@@ -102,12 +106,14 @@ final class FaultyStore {
     private static ReplicaStore ignoringLockedInserts(ReplicaStore real) {
         return replace(ReplicaStore.class, real, "get", arguments -> {
             var locks = ((LockedKeys) arguments[3]).message();
-            var existing = Iterables.filter(locks.getKeysList(), key -> real.rows().get(RowLayout.value(key)) != null);
+            var existing =
+                    Iterables.filter(locks.getKeysList(), key -> real.rows().get(RowLayout.value(key)) != null);
             return real.get(
                     (List<GetOperation>) arguments[0],
                     DataCommands.TABLE,
                     (ReadTime) arguments[2],
-                    new LockedKeys(locks.toBuilder().clearKeys().addAllKeys(existing).build()),
+                    new LockedKeys(
+                            locks.toBuilder().clearKeys().addAllKeys(existing).build()),
                     (Runnable) arguments[4]);
         });
     }
@@ -119,7 +125,9 @@ final class FaultyStore {
         var applying = replace(ReplicaStore.class, real, "apply", arguments -> {
             var entry = (DecodedEntry) arguments[2];
             var effects = entry.effects();
-            if (effects.hasAppliedWrites() && effects.getPinsList().stream().anyMatch(pin -> pin.getLifetimeMillis() > 0) && early.isEmpty()) {
+            if (effects.hasAppliedWrites()
+                    && effects.getPinsList().stream().anyMatch(pin -> pin.getLifetimeMillis() > 0)
+                    && early.isEmpty()) {
                 early.add(real.pin());
             }
             real.apply((Long) arguments[0], (Long) arguments[1], entry);

@@ -36,8 +36,8 @@ final class RangeHistory {
         if (!completes(furthest)) {
             var stuck = candidates(furthest.done).stream()
                     .map(calls::get)
-                    .map(call -> "%n  %.3f to %.3f ms: %s"
-                            .formatted(call.beginNanos / 1e6, call.endNanos / 1e6, call.text));
+                    .map(call ->
+                            "%n  %.3f to %.3f ms: %s".formatted(call.beginNanos / 1e6, call.endNanos / 1e6, call.text));
             throw new AssertionError(
                     "not strictly serializable: no order continues from " + furthest.keys + " with " + stuck.toList());
         }

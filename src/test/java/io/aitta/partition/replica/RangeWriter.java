@@ -157,10 +157,13 @@ final class RangeWriter implements ShellRanges.Client {
 
     /** @param then gets an empty response if a read has failed, or a write was rejected for good */
     private void send(
-            TransactionRequest request, Predicate<SortedMap<String, String>> holds, Consumer<TransactionResponse> then) {
+            TransactionRequest request,
+            Predicate<SortedMap<String, String>> holds,
+            Consumer<TransactionResponse> then) {
         var operation = Operation.newBuilder().setTransaction(request);
         if (!Operations.onlyReads(operation)) {
-            byte[] hash = Hashing.murmur3_128().hashUnencodedChars(name + ++requests).asBytes();
+            byte[] hash =
+                    Hashing.murmur3_128().hashUnencodedChars(name + ++requests).asBytes();
             operation.setRequestId(
                     RequestId.newBuilder().setHash(ByteString.copyFrom(hash)).setAlternates(true));
         }
@@ -253,7 +256,8 @@ final class RangeWriter implements ShellRanges.Client {
                 case DELETE -> keys.remove(operation.getDelete().getKey().toStringUtf8());
                 case DELETE_RANGE ->
                     within(operation.getDeleteRange().getRange(), keys).clear();
-                case COUNT -> count = within(operation.getCount().getRange(), keys).size();
+                case COUNT ->
+                    count = within(operation.getCount().getRange(), keys).size();
                 case SCAN -> {
                     var scan = operation.getScan();
                     var all = List.copyOf(within(scan.getRange(), keys).entrySet());

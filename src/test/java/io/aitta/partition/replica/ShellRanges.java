@@ -94,12 +94,19 @@ final class ShellRanges {
     void finish(long limitNanos) {
         var before = clients.stream().map(Client::successes).toList();
         world.trace("successes of the clients of ranges: %s", before);
-        world.await("each client of ranges succeeds", limitNanos, () -> clients.stream()
-                .allMatch(client -> client.successes() >= before.get(clients.indexOf(client)) + 5));
+        world.await(
+                "each client of ranges succeeds",
+                limitNanos,
+                () -> clients.stream()
+                        .allMatch(client -> client.successes() >= before.get(clients.indexOf(client)) + 5));
         isStopped = true;
         world.await("each transaction has an outcome", limitNanos, () -> busy == 0);
         history.check();
-        world.await("all snapshots are released", limitNanos, () -> world.nodes().stream()
-                .allMatch(node -> node.process().orElseThrow().replicas.pinned().size() == 0));
+        world.await(
+                "all snapshots are released",
+                limitNanos,
+                () -> world.nodes().stream()
+                        .allMatch(node ->
+                                node.process().orElseThrow().replicas.pinned().size() == 0));
     }
 }

@@ -239,6 +239,8 @@ class ShellSimulationTest {
             case EVALUATES_TOO_EARLY, FAILS_CONDITION_WITHOUT_LEASE -> 25;
             case LEASE_BY_WALL_CLOCK -> 3;
             case LOCK_KEYS_EXPIRE -> 32;
+            case TORN_SNAPSHOT -> 2;
+            case RANGE_MISSES_LOCKED_INSERT -> 10;
             default -> 1;
         };
     }

@@ -43,7 +43,10 @@ final class SnapshotReader implements ShellRanges.Client {
     private static final int MAX_OPEN = 4;
 
     private static final Set<ErrorReason> WRONG = Set.of(
-            ErrorReason.INTERNAL, ErrorReason.BAD_SNAPSHOT, ErrorReason.WRONG_PARTITION, ErrorReason.TOO_MANY_SNAPSHOTS);
+            ErrorReason.INTERNAL,
+            ErrorReason.BAD_SNAPSHOT,
+            ErrorReason.WRONG_PARTITION,
+            ErrorReason.TOO_MANY_SNAPSHOTS);
 
     private record Part(PartitionId partition, PinnedReply.Values state) {}
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.partition.replica.requests.BulkReply;
@@ -12,7 +13,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import io.aitta.common.NodeId;
 
 /**
  * Finds a replica for a read at a snapshot of a table. Any replica that has pinned the snapshot may serve the read, but one that has
@@ -31,23 +31,39 @@ record SnapshotReads(ReplicaChooser chooser, Sender sender) {
     CompletionStage<BulkReply> read(
             PartitionId current, Query query, SlotRange slots, ReadLevel.Pinned level, long deadlineNanos) {
         if (!level.slots().contains(slots)) {
-            return CompletableFuture.completedFuture(new Rejection(
-                    ErrorReason.BAD_SNAPSHOT,
-                    "the snapshot has only the keys of one hash tag, and the request reads others; take one of the whole table"));
+            return CompletableFuture.completedFuture(
+                    new Rejection(
+                            ErrorReason.BAD_SNAPSHOT,
+                            "the snapshot has only the keys of one hash tag, and the request reads others; take one of the whole table"));
         }
         var partition = current.sibling(level.partition());
         var pinned = new Query.AtSnapshot(level.name(), level.index(), level.timeMillis(), query);
         var own = Stream.of(chooser.self()).filter(self -> chooser.replicas().get(partition) != null);
-        var nodes = Stream.concat(own, chooser.placements().nodesFor(partition, node -> true))
-                .filter(node -> chooser.isWorking(node, partition))
+        var holders = Stream.concat(own, chooser.placements().nodesFor(partition, node -> true))
                 .distinct()
                 .toList();
-        return nodes.isEmpty()
-                ? CompletableFuture.completedFuture(chooser.noRoute(partition))
-                : ask(nodes, node -> sender.send(partition, pinned, node, deadlineNanos));
+        var nodes = holders.stream()
+                .filter(node -> chooser.isWorking(node, partition))
+                .toList();
+        if (nodes.isEmpty()) {
+            return CompletableFuture.completedFuture(chooser.noRoute(partition));
+        }
+        // A node that has just restarted has no pin, and has not heard from the others yet. So a minority cannot tell
+        // that the
+        // snapshot is gone.
+        boolean isMajority = 2 * nodes.size() > holders.size();
+        return ask(nodes, node -> sender.send(partition, pinned, node, deadlineNanos))
+                .thenApply(reply -> lacksPin(reply) && !isMajority ? unreachable(partition) : reply);
     }
 
-    private static CompletionStage<BulkReply> ask(List<NodeId> nodes, Function<NodeId, CompletionStage<BulkReply>> read) {
+    private static Rejection unreachable(PartitionId partition) {
+        return new Rejection(
+                ErrorReason.NO_QUORUM,
+                "no replica of " + partition + " that may have the snapshot can be reached; try again");
+    }
+
+    private static CompletionStage<BulkReply> ask(
+            List<NodeId> nodes, Function<NodeId, CompletionStage<BulkReply>> read) {
         return read.apply(nodes.getFirst()).thenCompose(reply -> {
             if (nodes.size() == 1
                     || !(reply instanceof Rejection rejection)

@@ -11,13 +11,20 @@ import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.common.NodeId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Pins;
+import io.aitta.partition.replica.requests.GetReply;
+import io.aitta.partition.replica.requests.ReadLevel;
+import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
+import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RequestId;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.sim.MemoryDirectory;
 import io.aitta.topology.TopologyCommand;
 import java.nio.file.Path;
@@ -103,6 +110,46 @@ class ShellSimulationTest {
             world.hasOnlyRanges = true;
             world.hasTrouble = world.hasMoves || seed % 3 > 0;
         }));
+    }
+
+    @Test
+    void aRestartedNodeThatReachesNoOtherDoesNotReportASnapshotAsGone() {
+        try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
+            world.startQuietly();
+            world.await(
+                    "there is a primary",
+                    SECONDS.toNanos(20),
+                    () -> world.primary().isPresent());
+            var node = world.primary().orElseThrow();
+            var partition = node.ownerOf("k");
+            var name = ByteString.copyFromUtf8("name");
+            var pinned = new ArrayList<WriteReply>();
+            var pin = Write.toKeys(partition, SlotRange.ALL, Pins.take(name, SlotRange.ALL, 60_000));
+            node.process().orElseThrow().write(pin, SECONDS.toNanos(5), pinned::add);
+            // Longer than a checkpoint takes, so that the restart does not replay the pin.
+            world.until(world.time.nanos() + SECONDS.toNanos(3));
+            node.kill();
+            world.network.isolate(node.id, SECONDS.toNanos(3));
+            node.start();
+
+            var level = new ReadLevel.Pinned(
+                    name, SlotRange.ALL, 0, pinned.getFirst().index(), 0);
+            var gets = List.of(GetOperation.newBuilder().setKey(name).build());
+            var process = node.process().orElseThrow();
+            var replies = new ArrayList<GetReply>();
+            for (int second = 0; second < 10; second++) {
+                process.router
+                        .getFirst(partition, gets, level, process.deadline(SECONDS.toNanos(1)))
+                        .thenAccept(replies::add);
+                world.until(world.time.nanos() + SECONDS.toNanos(1));
+            }
+
+            assertThat(replies)
+                    .noneMatch(
+                            reply -> reply instanceof Rejection told && told.reason() == ErrorReason.SNAPSHOT_EXPIRED)
+                    .last()
+                    .isInstanceOf(GetReply.Found.class);
+        }
     }
 
     @Test

@@ -151,6 +151,22 @@ class ReadCostTest {
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(256L, 600L);
     }
 
+    @Test
+    void anExactCountReadsManyKeysInSeveralPages() {
+        int keys = RocksView.MAX_SKIPPED_ROWS + 7;
+        Writes.apply(
+                replica,
+                IntStream.range(0, keys).mapToObj(i -> Writes.set("k" + i, "v")).toArray(byte[][]::new));
+        var counting = new Selection(KeySpan.ofPrefix(utf8("k")), SlotRange.ALL, Selection.Mode.COUNTING);
+        try (var view = replica.view()) {
+            var first = view.scan(counting, null, key -> true, 1, 1, false, 1);
+            var second = view.scan(counting, first.next(), key -> true, 1, 1, false, 1);
+            assertThat(first.countedKeys()).isEqualTo(RocksView.MAX_SKIPPED_ROWS);
+            assertThat(second.countedKeys()).isEqualTo(7);
+            assertThat(second.next()).isNull();
+        }
+    }
+
     /** The store times one read in 16 with the same counters. If that reset or disabled them, the other tests would be void. */
     @Test
     void everySeekIsCountedAlthoughSomeAreTimed() {

@@ -1,6 +1,7 @@
 // Makes each call, and sets each field of a request, that the Node.js package supports. The argument is an endpoint that records them.
 import { ok } from 'node:assert/strict';
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'aitta-client';
 
 const client = await connect(process.argv[2]);
@@ -38,6 +39,26 @@ const page = { ...range, ordered: true, keysOnly: true, relaxed: true, limit: 1 
 const { cursor } = await table.scanPage(page);
 ok(cursor);
 await table.scanPage({ ...page, cursor });
+
+const snapshot = await table.snapshot({ tag: 't', lifetimeMs: ttlMs });
+await snapshot.count({ ...range, exact: true });
+await snapshot.close();
+(await table.watch({ list: true })).close();
+await table.transact((tx) => tx.scan({ ...range, reverse: true, limit: 1 }).next());
+const ranges = [{ scan: range, reverse: true, keysOnly: true, limit: 1 }, { count: range }, { deleteRange: range }];
+await table.transaction({ when: [{ range, empty: true }], then: ranges });
+
+const attached = await table.lease(ttlMs);
+await table.set('leased', '', { lease: attached });
+await table.multiSet([['leased', '']], { lease: attached });
+await table.transaction({ then: [{ set: 'leased', value: '', lease: attached }] });
+await attached.revoke();
+// A lease that is held after its duration has been kept alive. On a slow machine, it can be lost before that.
+for (let isHeld = false; !isHeld; ) {
+  await using lease = await table.lease(1000);
+  await sleep(1000);
+  isHeld = lease.held;
+}
 
 await table.multiDelete(['{t}a']);
 await table.deleteRange(range);

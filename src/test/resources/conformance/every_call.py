@@ -35,6 +35,22 @@ with aitta.Client(sys.argv[1]) as client:
         reader.count(**keys)
         list(reader.scan(**keys, ordered=True, keys_only=True, relaxed=True, page_size=1))
 
+    with table.snapshot(lifetime=600, tag="t") as snapshot, table.watch(list=True):
+        snapshot.count(**keys, exact=True)
+    table.transact(lambda tx: list(tx.scan(**keys, reverse=True, limit=1)))
+    ranges = [ops.scan(**keys, reverse=True, keys_only=True, limit=1), ops.count(**keys), ops.delete_range(**keys)]
+    table.transaction(when=[ops.empty(**keys)], then=ranges)
+
+    with table.lease(600) as attached:
+        table.set("leased", "", lease=attached)
+        table.multi_set({"leased": ""}, lease=attached)
+        table.transaction(then=[ops.set("leased", "", lease=attached)])
+    # A lease that is held after its duration has been kept alive. On a slow machine, it can be lost before that.
+    is_lost = True
+    while is_lost:
+        with table.lease(1) as attached:
+            is_lost = attached.lost.wait(1)
+
     election = table.election("election")
     with election.campaign("python", lease=5, wait=60) as lease:
         election.leader()

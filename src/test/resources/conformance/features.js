@@ -3,14 +3,16 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
+import { BoundSocket, isIP } from 'node:net';
 import { after, beforeEach, test } from 'node:test';
 import tls from 'node:tls';
 import * as aitta from 'aitta-client';
 import { Duplicates } from './node_modules/aitta-client/dist/watch.js';
 
 const NODE = `localhost:${process.env.PORT}`;
-const DEAD = '127.0.0.1:1';
+// A port that rejects connections, and that nobody else can take.
+const unused = new BoundSocket({ host: '127.0.0.1', port: 0 });
+const DEAD = `127.0.0.1:${unused.address().port}`;
 const SECURE = { tls: { ca: readFileSync(process.env.CA) }, token: process.env.WRITER };
 const client = await aitta.connect([DEAD, NODE], { serverName: 'aitta.test', ...SECURE });
 const table = client.table();
@@ -26,7 +28,7 @@ async function first(items, matches = () => true) {
 }
 
 beforeEach(async () => table.multiDelete([...(await keysOf(table.scan({ keysOnly: true }))), 'a']));
-after(() => client.close());
+after(() => client.close().then(() => unused.close()));
 
 test('keys', async () => {
   equal(await table.get('k'), null);

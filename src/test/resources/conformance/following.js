@@ -228,6 +228,36 @@ describe('a client', { concurrency: true }, () => {
     equal((await table.scan({ relaxed: true }).next()).done, false);
   });
 
+  it('ends a scan at its limit, unless its cursor is wanted', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.scanPage = () => ({ entries: [{}], cursor: Buffer.of(1) });
+    const table = (await clientOf(t, node.address)).table();
+    await Array.fromAsync(table.scan({ limit: 2, pageSize: 1 }));
+    await table.scanPage({ limit: 1 });
+    deepEqual(requestsOf(node, 'scanPage').map(({ endsAtLimit }) => endsAtLimit), [false, true, false]);
+  });
+
+  it('repeats a commit with its id, and never by running the function again', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    const table = (await clientOf(t, node.address)).table('default', { consistency: 'eventual' });
+    const codes = [grpc.status.UNAVAILABLE, grpc.status.OK, grpc.status.UNAVAILABLE, grpc.status.PERMISSION_DENIED];
+    node.handlers.transaction = () => (codes[0] === grpc.status.OK ? { succeeded: !codes.shift() } : fail(codes.shift()));
+    const write = async (tx) => tx.set('k', (await tx.get('k')).value);
+    await table.transact(write);
+    const [first, second] = requestsOf(node, 'transaction').map(({ header }) => header.requestId);
+    ok(first && first === second);
+    await rejects(table.transact(write), OutcomeUnknownError);
+    deepEqual(requestsOf(node, 'get').map(({ consistency }) => consistency), [ReadConsistency.STRONG, ReadConsistency.STRONG]);
+  });
+
+  it('tells the holder of a key lease of its end', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.grantLease = () => ({ lease: 'id' });
+    await using lease = await (await clientOf(t, node.address)).table().lease(10_000);
+    await until(t, () => lease.signal.aborted);
+    deepEqual([lease.signal.reason.name, lease.held, requestsOf(node, 'keepAlive').length], ['LeaseLostError', false, 1]);
+  });
+
   it('sends the newest positions of the newest table in a session read', LIMIT, async (t) => {
     const node = await startNode(t, newCluster());
     const client = await clientOf(t, node.address);

@@ -315,6 +315,39 @@ class Following(unittest.TestCase):
             client.table(consistency="session").get("k")
         self.assertEqual(list(kv.GetRequest.FromString(node.requests[1]).header.seen), [kv.Position(partition=3, index=41, table_epoch=1)])
 
+    def test_a_commit_is_repeated_with_its_id_and_never_by_running_the_function_again(self):
+        node, runs = self.start("n1.test:1", admin.Topology()), []
+        node.handlers["Transaction"] = lambda: kv.TransactionResponse(succeeded=True)
+        table = self.enterContext(aitta.Client("n1.test:1", timeout=60)).table(consistency="eventual")
+
+        def write(tx, *failures):
+            runs.append(tx.get("k"))
+            tx.set("k", "v")
+            node.failures = list(failures)
+
+        table.transact(lambda tx: write(tx, grpc.StatusCode.UNAVAILABLE))
+        read, first, second = node.requests
+        self.assertEqual(kv.GetRequest.FromString(read).consistency, kv.READ_CONSISTENCY_STRONG)
+        self.assertTrue(first == second and kv.TransactionRequest.FromString(first).header.request_id)
+        with self.assertRaises(aitta.OutcomeUnknownError):
+            table.transact(lambda tx: write(tx, grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.PERMISSION_DENIED))
+        self.assertEqual(len(runs), 2)
+
+    def test_the_holder_of_a_key_lease_learns_of_its_end(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.handlers = {"GrantLease": lambda: kv.GrantLeaseResponse(lease="id"), "KeepAlive": kv.KeepAliveResponse}
+        with self.table("n1.test:1").lease(10) as lease:
+            self.assertTrue(lease.lost.wait(60))
+            self.assertEqual((lease.held, len(node.peers["KeepAlive"])), (False, 1))
+
+    def test_a_scan_ends_at_its_limit_unless_its_cursor_is_wanted(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.handlers["ScanPage"] = lambda: kv.ScanResponse(entries=[{}], cursor=b"next")
+        table = self.table("n1.test:1")
+        list(table.scan(limit=2, page_size=1))
+        table.scan(limit=1).page()
+        self.assertEqual([kv.ScanRequest.FromString(sent).ends_at_limit for sent in node.requests], [False, True, False])
+
     def test_a_scan_is_relaxed_only_on_request(self):
         node = self.start("n1.test:1", admin.Topology())
         table = self.table("n1.test:1")

@@ -25,16 +25,19 @@ function rejected(title, errorClass, calls) {
 
 test('each method rejects an unknown option', async () => {
   const election = table.election('strict election');
+  await using snapshot = await table.snapshot();
   const methods = [
     [{ connect }, { connect: [NODE] }],
     [client, { table: ['default'], createTable: ['never'], listTables: [], dropTable: ['never'], clusterTime: [] }],
     [table, { get: [K], exists: [K], timeToLive: [K], set: [K, 'v'], delete: [K], increment: [K, 1], append: [K, 'v'], setFields: [K, [['f', 'v']]] }],
     [table, { expire: [K, 1], persist: [K], multiGet: [[K]], multiSet: [[[K, 'v']]], multiDelete: [[K]], transaction: [{ then: [ONE] }] }],
     [table, { execute: [['DEL', K]], scan: [], scanPage: [], count: [], deleteRange: [], flush: [], watch: [], lock: ['strict lock'], election: ['e'] }],
+    [table, { transact: [(tx) => tx.delete(K)], snapshot: [], lease: [600_000] }],
+    [snapshot, { get: [K], watch: [] }],
     [election, { campaign: ['v'], leader: [], observe: [] }],
   ];
   const listed = methods.flatMap(([, calls]) => Object.keys(calls));
-  const all = [client, table, election].flatMap((target) => Object.getOwnPropertyNames(Object.getPrototypeOf(target)));
+  const all = [client, table, Object.getPrototypeOf(table), snapshot, election].flatMap((target) => Object.getOwnPropertyNames(Object.getPrototypeOf(target)));
   deepEqual(all.filter((name) => !listed.includes(name) && !['constructor', 'close'].includes(name)), []);
   for (const [target, calls] of methods) {
     for (const [name, args] of Object.entries(calls)) {
@@ -54,6 +57,11 @@ rejected('an unknown property within an argument is an error', TypeError, [
   () => table.set(K, 'v', { onlyIf: { version, value: 'other' } }),
   () => table.set(K, 'v', { onlyIf: {} }),
   () => table.multiSet([[K, 'v', { ttlMs: 1 }]]),
+  () => table.transaction({ then: [{ deleteRange: { prefix: K, limit: 1 } }] }),
+  () => table.transaction({ when: [{ range: { prefix: 'none' }, empty: true, key: K }], then: [ONE] }),
+  () => table.transact((tx) => tx.set(K, 'v', { onlyIf: { exists: false } })),
+  () => table.transact((tx) => tx.delete(K, { onlyIf: { exists: false } })),
+  () => table.transact((tx) => tx.scan({ cursor: Buffer.of(1) })),
   () => table.scan({ prefix: K }, { limit: 1 }).next(),
   () => table.election('e').campaign('v', { holder: 'other' }),
   () => connect(NODE, { tls: { CA: 'pem' } }),
@@ -72,6 +80,15 @@ rejected('a wrong type is an error', TypeError, [
   () => table.transaction([ONE]),
   () => table.transaction({ when: { key: K, exists: false }, then: [ONE] }),
   () => table.deleteRange({ start: K, end: undefined }),
+  () => table.transaction({ then: [{ deleteRange: { start: K, end: undefined } }] }),
+  () => table.transact((tx) => tx.deleteRange({ start: K, end: undefined })),
+  () => table.transaction({ when: [{ range: undefined, empty: false }], then: [ONE] }),
+  () => table.transaction({ then: [ONE, { scan: K }] }),
+  () => table.transact({ then: [ONE] }),
+  () => table.set(K, 'v', { lease: 10_000 }),
+  () => table.set(K, 'v', { lease: { id: 'copied' } }),
+  () => table.lease('10000'),
+  () => table.watch({ list: 'no' }),
   () => table.scan({ keysOnly: 'no' }).next(),
   () => table.scanPage({ cursor: null }),
   () => table.watch({ token: 'dG9rZW4=' }),
@@ -96,6 +113,10 @@ rejected('a value that would become another one, or none, is an error', RangeErr
   () => table.scan({ limit: 0.5 }).next(),
   () => table.scan({ limit: -1 }).next(),
   () => table.scanPage({ limit: 0 }),
+  () => table.transaction({ then: [ONE, { scan: {}, limit: 0 }] }),
+  () => table.set(K, 'v', { lease: '' }),
+  () => table.lease(10),
+  () => table.snapshot({ lifetimeMs: 0 }),
   () => table.watch({ token: Buffer.alloc(0) }),
   () => client.table('default', { consistency: 'eventual', maxStalenessMs: 0 }),
   () => connect(NODE, { timeoutMs: NaN }),

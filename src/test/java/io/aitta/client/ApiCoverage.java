@@ -46,6 +46,7 @@ public final class ApiCoverage implements AutoCloseable {
             "RequestHeader.session", "request_id applies each write once",
             "RequestHeader.acknowledgement", "FAST is ignored in a write with a request_id, which each write has",
             "RequestHeader.epoch", "the epoch of a response tells the client to fetch the topology",
+            "TakeSnapshotRequest.header", "only the epoch in it has a meaning",
             "KeyValue.collection", "it is for the rows of `aitta export`, which `aitta import` reads");
 
     private final Set<String> sent = ConcurrentHashMap.newKeySet();

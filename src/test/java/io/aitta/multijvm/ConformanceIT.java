@@ -12,7 +12,9 @@ import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
 import io.aitta.platform.security.Tokens;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateUserRequest;
+import io.aitta.redis.port.SplitRedis;
 import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,6 +25,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -38,17 +41,19 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the service of docs/building/clients.md in all languages at once, on one cluster and through the same faults. The
- * programs are taken from the documentation, and the packages are installed from the files that a release has. The
- * services' output is kept in {@code target/multijvm/conformance}.
+ * Runs the service of docs/building/clients.md in all languages at once, and examples/filesystem beside it, on one cluster
+ * and through the same faults. The programs are taken from the documentation, and the packages are installed from the files
+ * that a release has. The services' output is kept in {@code target/multijvm/conformance}.
  */
 @Tag("packaging")
 @Timeout(600)
 class ConformanceIT {
     private static final Path GUIDE = Path.of("docs/building/clients.md");
+    private static final Path METADATA_GUIDE = Path.of("docs/building/metadata.md");
     private static final Path PYTHON_PAGE = Path.of("client/python/README.md");
     private static final Path NODE_PAGE = Path.of("client/node/README.md");
     private static final Path PROGRAMS = Path.of("src/test/resources/conformance");
+    private static final Path FILE_SYSTEM = Path.of("examples/filesystem/filesystem.py");
     private static final Pattern REPORT = Pattern.compile("(?m)^total (\\d+) at (\\d+) in term (\\d+)\\n");
     private static final Duration LIMIT = Duration.ofMinutes(2);
 
@@ -75,6 +80,9 @@ class ConformanceIT {
 
     private Program tour;
 
+    /** Changes the example's file system, and checks that each snapshot is a tree that agrees with its index. */
+    private Program fileSystem;
+
     /** How often each service was told of a visit to each of its pages. */
     private int visits;
 
@@ -87,14 +95,15 @@ class ConformanceIT {
                 Files.copy(program, dir.resolve(program.getFileName()));
             }
         }
+        for (Path file : List.of(FILE_SYSTEM, METADATA_GUIDE)) {
+            Files.copy(file, dir.resolve(file.getFileName()));
+        }
     }
 
     @AfterEach
     void stopServices() throws IOException {
         services.values().forEach(Program::close);
-        if (tour != null) {
-            tour.close();
-        }
+        Stream.of(tour, fileSystem).filter(Objects::nonNull).forEach(Program::close);
         var logs = Files.createDirectories(Path.of("target", "multijvm", "conformance"));
         for (var service : services.entrySet()) {
             Program program = service.getValue();
@@ -111,9 +120,12 @@ class ConformanceIT {
         awaitEach("leads", output -> REPORT.matcher(output).find());
 
         startTour(cluster.endpoints());
+        startFileSystem(cluster);
 
         // Each node fails once, so each watch breaks at least once.
         visitUntilAllHaveCaughtUp("all nodes run");
+        SplitRedis.split(cluster.client(LIMIT), "files");
+        awaitMoreSnapshots();
         cluster.kill(cluster.node(1));
         visitUntilAllHaveCaughtUp("n1 is killed");
         cluster.restart(cluster.node(1));
@@ -139,6 +151,18 @@ class ConformanceIT {
         awaitEach("reports the " + total, output -> output.contains(total));
         assertOneLeaderAtATime();
         assertTourCountsOn();
+        var files = fileSystem.feed("").result();
+        assertThat(files.status()).as(files.err()).isZero();
+        stage.say("%d valid snapshots; %s", files.out().lines().count() - 1, files.lastLine());
+    }
+
+    @Test
+    void eachPackageHasSnapshotsRangesTransactionsAndLeases() {
+        for (String program : List.of("metadata.py", "metadata.js")) {
+            run(Map.of(), command(program, plainNode().toString()));
+        }
+        assertThat(run(Map.of(), command("filesystem.py", plainNode().toString())))
+                .isEqualTo("ann bob | notes ann | ann notes\n");
     }
 
     @Test
@@ -241,6 +265,10 @@ class ConformanceIT {
         String js =
                 snippet(NODE_PAGE, "js").replace("127.0.0.1:7400", plainNode().toString());
         assertThat(run(Map.of(), "node", write("example.js", js))).isEqualTo("true 30\n1\nNOT_A_NUMBER\n");
+        String guide = snippet(METADATA_GUIDE, "python")
+                .replace("127.0.0.1:7400", plainNode().toString());
+        assertThat(run(Map.of(), packages.python(), write("guide.py", guide)))
+                .isEqualTo("[b'files/tmp', b'files/home']\n1\n");
     }
 
     /** The clients are given only n1, which is killed later, so they must learn the other nodes. Plain stubs cannot. */
@@ -275,6 +303,24 @@ class ConformanceIT {
         awaitTourBeyond(0);
     }
 
+    private void startFileSystem(Cluster cluster) {
+        cluster.client(LIMIT)
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("files")
+                        .setPartitions(1)
+                        .build());
+        fileSystem = Program.of(dir, List.of(command("filesystem_load.py", cluster.endpoints(), "files")), Map.of());
+    }
+
+    private void awaitMoreSnapshots() {
+        long target = fileSystem.output().lines().count() + 5;
+        Await.until("more snapshots of the file system are checked", LIMIT, () -> {
+            assertNoError("the file system", fileSystem);
+            return fileSystem.output().lines().count() >= target;
+        });
+    }
+
     private void assertTourCountsOn() {
         awaitTourBeyond(tour.output().lines().count());
         // The last line may be incomplete.
@@ -303,6 +349,7 @@ class ConformanceIT {
         awaitEach(
                 "sees visit " + visits + " while " + state,
                 output -> last.stream().allMatch(output::contains));
+        awaitMoreSnapshots();
         stage.say("all services work while %s", state);
         // The next fault meets these writes, and events for which the watches have no token yet.
         IntStream.range(0, 10).forEach(i -> visit());

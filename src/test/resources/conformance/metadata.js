@@ -1,0 +1,205 @@
+// Snapshots, ranges, transactions as functions, leases and listings in the Node.js package. The argument is a node's endpoint.
+import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
+import { after, beforeEach, test } from 'node:test';
+import { ClosedError, ConflictError, connect, LeaseLostError } from 'aitta-client';
+
+const NODE = process.argv[2];
+const client = await connect(NODE, { timeoutMs: 120_000 });
+const table = await client.createTable('node-metadata', { partitions: 4, previousValues: true, defaultConsistency: 'session' });
+
+const keys = (entries) => Array.fromAsync(entries, ({ key }) => String(key));
+const pairs = (entries) => Array.fromAsync(entries, ({ key, value }) => [String(key), String(value)]);
+const fill = (...names) => table.multiSet(names.map((name) => [name, name]));
+const take = (watch, length) => Array.fromAsync({ length }, () => watch.poll(Infinity));
+
+/** The results of the function's runs, if another client writes these keys after the first one. */
+async function runs(body, ...written) {
+  const results = [];
+  await table.transact(async (tx) => results.push(await body(tx)) === 1 && fill(...written));
+  return results;
+}
+
+beforeEach(() => table.flush());
+after(async () => {
+  await client.dropTable(table.name);
+  await client.close();
+});
+
+test('all reads of a snapshot and its watch begin at the same state', async () => {
+  await fill('a', 'b', 'c');
+  const snapshot = await table.snapshot();
+  await table.transaction({ then: [{ delete: 'a' }, { set: 'd', value: 'new' }] });
+  deepEqual([String((await snapshot.get('a')).value), await snapshot.exists('d'), await snapshot.timeToLive('d')], ['a', false, null]);
+  deepEqual((await snapshot.multiGet(['a', 'd'])).map(Boolean), [true, false]);
+  deepEqual([await keys(snapshot.scan({ reverse: true, pageSize: 1 })), (await snapshot.count({ exact: true })).keys], [['c', 'b', 'a'], 3]);
+  await snapshot[Symbol.asyncDispose]();
+  await rejects(snapshot.get('a'), { reason: 'SNAPSHOT_EXPIRED' });
+  using watch = await snapshot.watch();
+  deepEqual((await keys(await take(watch, 2))).sort(), ['a', 'd']);
+});
+
+test('a snapshot of a hash tag has only its keys', async () => {
+  await fill('{t}a');
+  await using snapshot = await table.snapshot({ tag: 't', lifetimeMs: 600_000 });
+  await fill('{t}b');
+  deepEqual(await keys(snapshot.scan({ prefix: '{t}' })), ['{t}a']);
+  await rejects(snapshot.get('other'), { reason: 'BAD_SNAPSHOT' });
+});
+
+test('ranges in transactions', async () => {
+  await fill('a1', 'a2', 'a3', 'b');
+  const holds = async (...when) => (await table.transaction({ when })).succeeded;
+  const { results: [scan, , { count }] } = await table.transaction({
+    when: [{ range: { prefix: 'a' }, empty: false }, { range: { prefix: 'c' }, empty: true }],
+    then: [{ scan: { prefix: 'a' }, reverse: true, limit: 2 }, { deleteRange: { start: 'a2', end: 'b' } }, { count: {} }],
+  });
+  deepEqual([await keys(scan.entries), scan.hasMore, count], [['a3', 'a2'], true, 2]);
+  const { unchanged } = await table.scanPage({ withCondition: true });
+  deepEqual([await holds({ range: { prefix: 'a' }, empty: true }), await holds(unchanged)], [false, true]);
+  await fill('a2');
+  equal(await holds(unchanged), false);
+});
+
+test('a function sees its own writes like a Map', async () => {
+  let seed = 1;
+  const below = (bound) => (seed = (seed * 48_271) % (2 ** 31 - 1)) % bound;
+  const pick = (items) => items[below(items.length)];
+  const names = ['a', 'b', 'a{t}', 'b{t}'].flatMap((head) => Array.from({ length: 12 }, (_, i) => head + i)).sort();
+  const model = new Map();
+
+  async function step(tx) {
+    const [name, kind, first] = [pick(names), below(100), below(names.length - 1)];
+    const range = pick([{ prefix: name[0] }, { tag: 't' }, { prefix: name.slice(0, 4) }, { start: names[first], end: pick(names.slice(first + 1)) }]);
+    const { prefix = '', tag = '', start = '', end = '~' } = range;
+    const inside = names.filter((each) => each.startsWith(prefix) && each.includes(tag) && start <= each && each < end);
+    const present = inside.filter((each) => model.has(each));
+    if (kind < 40) {
+      tx.set(name, String(seed));
+      model.set(name, String(seed));
+    } else if (kind < 50) {
+      tx.delete(name);
+      model.delete(name);
+    } else if (kind < 53) {
+      tx.deleteRange(range);
+      present.forEach((each) => model.delete(each));
+    } else if (kind < 60) {
+      equal(await tx.count(range), present.length);
+    } else if (kind < 70) {
+      deepEqual((await tx.multiGet(inside)).map((read) => read?.value.toString()), inside.map((each) => model.get(each)));
+    } else {
+      const [reverse, limit] = [pick([false, true]), pick([undefined, 0, 1, 2, 5])];
+      const expected = (reverse ? present.reverse() : present).slice(0, limit).map((each) => [each, model.get(each)]);
+      deepEqual(await pairs(tx.scan({ ...range, reverse, limit })), expected);
+    }
+  }
+
+  for (let i = 0; i < 25; i++) {
+    await table.transact((tx) => Array.fromAsync({ length: 20 }, () => step(tx)), { timeoutMs: 0 });
+    deepEqual(new Map(await pairs(table.scan())), model);
+  }
+});
+
+test('concurrent functions lose no update', async () => {
+  await Promise.all(Array.from({ length: 10 }, () => table.transact(async (tx) => tx.set(`item${await tx.count({ prefix: 'item' })}`, ''))));
+  deepEqual(await keys(table.scan({ ordered: true })), Array.from({ length: 10 }, (_, i) => `item${i}`));
+});
+
+test('a function that only reads runs again, unless it has read one key', async () => {
+  deepEqual(await runs(async (tx) => (await tx.multiGet(['a', 'b'])).map(Boolean), 'a'), [[false, false], [true, false]]);
+  deepEqual(await runs((tx) => tx.count({ prefix: 'b' }), 'b'), [0, 1]);
+  deepEqual(await runs((tx) => tx.get('c'), 'c'), [null]);
+});
+
+test('only the pages that were read are conditions', async () => {
+  await fill(...Array.from({ length: 100 }, (_, i) => `k${100 + i}`));
+  deepEqual(await runs((tx) => keys(tx.scan({ limit: 1 })), 'k150'), [['k100']]);
+  deepEqual(await runs(async (tx) => String((await tx.scan({ reverse: true }).next()).value.key), 'k100'), ['k199']);
+  deepEqual(await runs((tx) => keys(tx.scan({ reverse: true, limit: 1 })), 'l'), [['k199'], ['l']]);
+  equal((await table.transact((tx) => keys(tx.scan()))).length, 101);
+});
+
+test('a key is read once, and no Buffer is shared', async () => {
+  await fill('k');
+  await table.transact(async (tx) => {
+    (await tx.get('k')).value.fill(0);
+    await table.set('k', 'changed');
+    equal(String((await tx.get('k')).value), 'k');
+  });
+  const buffer = Buffer.from('own');
+  await table.transact(async (tx) => {
+    tx.set(buffer, buffer);
+    buffer.fill(0);
+    (await tx.get('own')).value.fill(0);
+  });
+  equal(String((await table.get('own')).value), 'own');
+});
+
+test('an error counts only if its reads are valid', async () => {
+  const body = async (tx) => {
+    tx.set('written', '');
+    if ((await tx.get('a')) || (await tx.get('b'))) throw new Error('valid');
+    await fill('a');
+    throw new Error('stale');
+  };
+  await rejects(table.transact(body), { message: 'valid' });
+  equal(await table.get('written'), null);
+});
+
+test('a wrong type that the function handles is a condition', async () => {
+  await table.setFields('k', [['field', '']]);
+  const describe = (tx) => (tx.set('seen', ''), tx.multiGet(['k']).then(([{ value }]) => String(value), ({ reason }) => reason));
+  deepEqual(await runs(describe, 'k'), ['WRONG_TYPE', 'k']);
+});
+
+test('conflicts end at the timeout, and a signal prevents the commit', async () => {
+  const alwaysConflict = async (tx) => {
+    tx.set('written', String(await tx.get('k')));
+    await fill('k');
+  };
+  await rejects(table.transact(alwaysConflict, { timeoutMs: 100 }), ConflictError);
+  const controller = new AbortController();
+  await rejects(table.transact((tx) => (tx.set('written', ''), controller.abort()), { signal: controller.signal }), { name: 'AbortError' });
+  equal(await table.get('written'), null);
+});
+
+test('a handle ends with its function', async () => {
+  const [tx, scan] = await table.transact((handle) => [handle, handle.scan()]);
+  for (const late of [() => tx.set('k', ''), () => tx.delete('k'), () => tx.deleteRange({ prefix: 'k' }), () => tx.scan()]) throws(late, ClosedError);
+  for (const late of [() => tx.get('k'), () => tx.multiGet(['k']), () => tx.count(), () => scan.next()]) await rejects(late, ClosedError);
+});
+
+test('keys vanish with their lease', async () => {
+  const lease = await table.lease(600_000);
+  await table.set('a', '', { lease });
+  await table.multiSet([['b', ''], ['c', '']], { lease: lease.id });
+  await table.transaction({ then: [{ set: 'd', value: '', lease }] });
+  await table.transact((tx) => tx.set('e', '', { lease }));
+  deepEqual([lease.held, (await table.count({ exact: true })).keys], [true, 5]);
+  await lease[Symbol.asyncDispose]();
+  deepEqual([lease.held, await keys(table.scan())], [false, []]);
+  ok(lease.signal.reason instanceof LeaseLostError);
+  await rejects(table.set('a', '', { lease }), { name: 'NotFoundError', reason: 'LEASE_NOT_FOUND' });
+});
+
+test('closing the client revokes its leases', async () => {
+  const other = await connect(NODE, { timeoutMs: 120_000 });
+  const lease = await other.table(table.name).lease(600_000);
+  await table.set('a', '', { lease });
+  await other.close();
+  deepEqual([lease.held, await table.get('a')], [false, null]);
+});
+
+test('a listing is followed by the changes with their previous values', async () => {
+  await fill('{w}a', '{w}b');
+  using watch = await table.watch({ prefix: '{w}', list: true });
+  await table.transaction({ then: [{ set: '{w}a', value: 'new' }, { delete: '{w}b' }] });
+  const events = await take(watch, 5);
+  deepEqual(events.map(({ kind, key, value, previous, continues }) => [kind, String(key), String(value), previous?.value.toString(), continues]), [
+    ['listed', '{w}a', '{w}a', undefined, false],
+    ['listed', '{w}b', '{w}b', undefined, false],
+    ['end_of_listing', '', '', undefined, false],
+    ['set', '{w}a', 'new', '{w}a', true],
+    ['delete', '{w}b', '', '{w}b', false],
+  ]);
+  equal(events[0].type, 'string');
+});

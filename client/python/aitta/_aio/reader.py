@@ -15,6 +15,9 @@ from ..errors import BatchError, UnavailableError
 from ..v1 import kv_pb2 as kv
 from .cluster import Cluster, Write
 
+# The nodes of a lower cluster version may reject the field.
+ENDS_AT_LIMIT_VERSION = 7
+
 
 class Reader:
     """The methods of both `Table` and `Snapshot`."""
@@ -130,14 +133,12 @@ class Scan:
         self.unchanged: list[kv.Compare] = []
         self._reader, self._request, self._remaining, self._page_size = reader, request, limit, page_size
         self._entries: deque[kv.ScanEntry] = deque()
-        # The page with which an iteration has reached the limit. It has no cursor, so the request keeps the one before it.
-        self._final_page: list[kv.ScanEntry] = []
 
     async def page(self) -> tuple[list[kv.ScanEntry], bytes | None]:
         """The entries up to the end of the next page, which may be none, and the cursor after them. None: no keys are left."""
-        if self._final_page:
-            await self._fetch_missing_cursor()
-        elif not self._entries and self._remaining > 0:
+        if self._request.ends_at_limit:
+            raise RuntimeError("Iterating has read this scan's last page without a cursor. With a limit, either iterate or call page().")
+        if not self._entries and self._remaining > 0:
             await self._fetch(wants_cursor=True)
         entries, self._entries = list(self._entries), deque()
         return entries, self._request.cursor or None
@@ -155,25 +156,11 @@ class Scan:
     async def _fetch(self, wants_cursor: bool) -> None:
         size = min(self._remaining, self._page_size)
         self._request.limit = 0 if size == math.inf else int(size)
-        self._request.ends_at_limit = not wants_cursor and size == self._remaining < math.inf
-        page = await self._read()
-        self._entries.extend(page.entries)
-        if self._request.ends_at_limit and len(page.entries) == size and not page.cursor:
-            self._final_page = list(page.entries)
-        else:
-            self._request.cursor = page.cursor
-        self._remaining = self._remaining - len(page.entries) if page.cursor else 0
-
-    async def _fetch_missing_cursor(self) -> None:
-        """Reads the final page again. The nodes have closed the scan's own snapshot."""
-        delivered = {entry.key for entry in self._final_page} - {entry.key for entry in self._entries}
-        self._request.ends_at_limit, self._request.relaxed = False, True
-        page = await self._read()
-        self._entries = deque(entry for entry in page.entries if entry.key not in delivered)
-        self._request.cursor, self._final_page = page.cursor, []
-
-    async def _read(self) -> kv.ScanResponse:
+        is_understood = self._reader._cluster().nodes.routes.topology.cluster_version >= ENDS_AT_LIMIT_VERSION
+        self._request.ends_at_limit = is_understood and not wants_cursor and size == self._remaining < math.inf
         page: kv.ScanResponse = await self._reader._call("ScanPage", self._request)
         if self._request.with_condition:
             self.unchanged.append(page.unchanged)
-        return page
+        self._entries.extend(page.entries)
+        self._request.cursor = page.cursor
+        self._remaining = self._remaining - len(page.entries) if page.cursor else 0

@@ -228,13 +228,23 @@ describe('a client', { concurrency: true }, () => {
     equal((await table.scan({ relaxed: true }).next()).done, false);
   });
 
-  it('ends a scan at its limit, unless its cursor is wanted', LIMIT, async (t) => {
-    const node = await startNode(t, newCluster());
+  it('ends a scan at its limit, unless its cursor is wanted or the nodes are older', LIMIT, async (t) => {
+    const cluster = newCluster();
+    const node = await startNode(t, cluster);
     node.handlers.scanPage = () => ({ entries: [{}], cursor: Buffer.of(1) });
     const table = (await clientOf(t, node.address)).table();
-    await Array.fromAsync(table.scan({ limit: 2, pageSize: 1 }));
-    await table.scanPage({ limit: 1 });
-    deepEqual(requestsOf(node, 'scanPage').map(({ endsAtLimit }) => endsAtLimit), [false, true, false]);
+    const endsAtLimit = async (read) => {
+      node.requests.length = 0;
+      await read();
+      return requestsOf(node, 'scanPage').map((request) => request.endsAtLimit);
+    };
+    const twoPages = () => Array.fromAsync(table.scan({ limit: 2, pageSize: 1 }));
+    deepEqual(await endsAtLimit(twoPages), [false, false]);
+    cluster.clusterVersion = 7;
+    advertise(cluster, node);
+    await until(t, async () => (await endsAtLimit(twoPages)).at(-1));
+    deepEqual(await endsAtLimit(twoPages), [false, true]);
+    deepEqual(await endsAtLimit(() => table.scanPage({ limit: 1 })), [false]);
   });
 
   it('repeats a commit with its id, and never by running the function again', LIMIT, async (t) => {

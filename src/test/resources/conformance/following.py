@@ -340,13 +340,23 @@ class Following(unittest.TestCase):
             self.assertTrue(lease.lost.wait(60))
             self.assertEqual((lease.held, len(node.peers["KeepAlive"])), (False, 1))
 
-    def test_a_scan_ends_at_its_limit_unless_its_cursor_is_wanted(self):
-        node = self.start("n1.test:1", admin.Topology())
-        node.handlers["ScanPage"] = lambda: kv.ScanResponse(entries=[{}], cursor=b"next")
+    def test_a_scan_ends_at_its_limit_unless_its_cursor_is_wanted_or_the_nodes_are_older(self):
+        node = self.start("n1.test:1", topology("n1.test:1"))
+        node.handlers["ScanPage"] = lambda: kv.ScanResponse(header={"epoch": node.topology.epoch}, entries=[{}], cursor=b"next")
         table = self.table("n1.test:1")
-        list(table.scan(limit=2, page_size=1))
-        table.scan(limit=1).page()
-        self.assertEqual([kv.ScanRequest.FromString(sent).ends_at_limit for sent in node.requests], [False, True, False])
+
+        def ends_at_limit(read):
+            node.requests.clear()
+            read()
+            return [kv.ScanRequest.FromString(sent).ends_at_limit for sent in node.requests]
+
+        self.assertEqual(ends_at_limit(lambda: list(table.scan(limit=1))), [False])
+        node.topology.MergeFrom(admin.Topology(epoch=2, cluster_version=7))
+        self.until(lambda: ends_at_limit(lambda: list(table.scan(limit=2, page_size=1))) == [False, True])
+        self.assertEqual(ends_at_limit(table.scan(limit=1).page), [False])
+        scan = table.scan(limit=1)
+        next(scan)
+        self.assertRaisesRegex(RuntimeError, "either iterate or call page", scan.page)
 
     def test_a_scan_is_relaxed_only_on_request(self):
         node = self.start("n1.test:1", admin.Topology())

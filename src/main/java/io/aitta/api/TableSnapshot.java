@@ -42,9 +42,7 @@ public record TableSnapshot(ByteString name, long timeMillis, WatchToken positio
             throw notOf(table);
         } else if (handle.getTableEpoch() < table.tableEpoch()) {
             throw gone(
-                    table.hasReplaced(handle.getTableEpoch())
-                            ? Seals.replaced(table.name())
-                            : "its table was dropped");
+                    table.hasReplaced(handle.getTableEpoch()) ? Seals.replaced(table.name()) : "its table was dropped");
         }
         try {
             return new TableSnapshot(

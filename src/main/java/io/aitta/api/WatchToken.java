@@ -111,7 +111,9 @@ public record WatchToken(TableRoutes table, List<WatchPosition> positions) {
     }
 
     SlotRange slots() {
-        return new SlotRange(positions.getFirst().slots().first(), positions.getLast().slots().last());
+        return new SlotRange(
+                positions.getFirst().slots().first(),
+                positions.getLast().slots().last());
     }
 
     /**

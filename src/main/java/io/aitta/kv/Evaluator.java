@@ -291,8 +291,8 @@ public final class Evaluator {
         boolean claimsEarly = pending.isPoolFull() && !settings.isEssential();
         var rows = MeteredRows.ofEntry(
                 pending.over(store), tail.slots(), settings.timeLimit(), claim, claimsEarly, growthRejection);
-        var keys = WriteView.ofEntry(
-                rows, tail, clock, removals, settings.events().get(), settings.subscribers());
+        var keys =
+                WriteView.ofEntry(rows, tail, clock, removals, settings.events().get(), settings.subscribers());
         keys.respect(locks.locked());
         keys.continueRequests(requestIds);
         keys.withdrawFirstSplits(isFirstSplitWithdrawn);

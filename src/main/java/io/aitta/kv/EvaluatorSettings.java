@@ -1,12 +1,11 @@
 package io.aitta.kv;
 
-import java.util.function.Supplier;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Publication;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 
 /**

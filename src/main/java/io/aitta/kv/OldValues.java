@@ -1,16 +1,16 @@
 package io.aitta.kv;
 
-import io.aitta.proto.v1.ValueType;
-import io.aitta.kv.types.Strings;
-import io.aitta.kv.rows.ValueTypes;
-import io.aitta.kv.rows.Chunks;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.PackedRows;
+import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.ChangeOrBuilder;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +47,8 @@ record OldValues(WriteView keys, EventOptions events) {
      * miss the new value.
      */
     void overwrite(StoredValue old, Change.Builder change) {
-        change.setReplacesExpired(events.announcesExpired() && Expiry.hasPassed(old.getExpiresAtMillis(), keys.nowMillis()));
+        change.setReplacesExpired(
+                events.announcesExpired() && Expiry.hasPassed(old.getExpiresAtMillis(), keys.nowMillis()));
         dropFields(old, replaceExpiry(old, addPrevious(old, change)));
     }
 
@@ -63,7 +64,8 @@ record OldValues(WriteView keys, EventOptions events) {
             return change;
         }
         var previous = change.getPreviousBuilder().setVersion(old.getVersion());
-        long spareBytes = keys.rows().maxBytes() / PREVIOUS_SHARE_DIVISOR - keys.rows().operationLogBytes();
+        long spareBytes =
+                keys.rows().maxBytes() / PREVIOUS_SHARE_DIVISOR - keys.rows().operationLogBytes();
         if (Chunks.length(old) > Math.min(MAX_PREVIOUS_BYTES, spareBytes)) {
             previous.setIsOmitted(true);
         } else {

@@ -130,8 +130,7 @@ final class WriteView extends KeySpace {
             Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
         var history = new RemovalHistory(0).begin(0);
         var events = settings.events().get();
-        return new WriteView(
-                rows, before, clock, history, events, settings.subscribers(), false, lockedPartitions);
+        return new WriteView(rows, before, clock, history, events, settings.subscribers(), false, lockedPartitions);
     }
 
     /** The view for a {@link Trial}, which shares no state with the primary's evaluator. */

@@ -1,12 +1,11 @@
 package io.aitta.node;
 
-import io.aitta.topology.TableInfo;
-import io.aitta.kv.EventOptions;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.HeapShare;
 import io.aitta.common.HostPort;
+import io.aitta.kv.EventOptions;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.partition.replica.ClusterFacts;
@@ -21,6 +20,7 @@ import io.aitta.redis.port.push.KeyspaceEvents;
 import io.aitta.redis.search.service.SearchService;
 import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

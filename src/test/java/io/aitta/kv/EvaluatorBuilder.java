@@ -10,7 +10,6 @@ import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.redis.DataCommands;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 

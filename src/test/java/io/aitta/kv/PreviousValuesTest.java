@@ -43,7 +43,8 @@ class PreviousValuesTest {
         run(1, Commands.command("set", "k", "seen"));
         var last = run(1, Commands.command("set", "k", "t".repeat(5_000)), Commands.command("set", "k", "last"));
 
-        assertThat(state.changes.get(state.changes.size() - 2).getIsSuperseded()).isTrue();
+        assertThat(state.changes.get(state.changes.size() - 2).getIsSuperseded())
+                .isTrue();
         assertThat(last.getPrevious().getValue().toStringUtf8()).isEqualTo("seen");
     }
 
@@ -57,6 +58,9 @@ class PreviousValuesTest {
     /** Runs a transaction, and returns its last change. */
     private Change run(long nowMillis, RedisCommand... commands) {
         state.apply(nowMillis, Commands.write(Commands.multi(List.of(commands))));
-        return state.changes.stream().filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED).toList().getLast();
+        return state.changes.stream()
+                .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)
+                .toList()
+                .getLast();
     }
 }

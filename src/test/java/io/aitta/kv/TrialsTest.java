@@ -18,7 +18,8 @@ class TrialsTest {
     /** A load's request is given a trial if it is waiting while the replica loads rows from the disk. */
     @Test
     void theTrialOfALoadsRequestReadsNothing() {
-        var trials = new Trials(DataCommands.TABLE, ApplyStateRecord.getDefaultInstance(), EventOptions.NONE, 1, () -> 0);
+        var trials =
+                new Trials(DataCommands.TABLE, ApplyStateRecord.getDefaultInstance(), EventOptions.NONE, 1, () -> 0);
         var rows = Reflection.newProxy(RowReader.class, (proxy, method, arguments) -> {
             throw new AssertionError("a row was read");
         });

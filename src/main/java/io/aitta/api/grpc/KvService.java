@@ -1,6 +1,5 @@
 package io.aitta.api.grpc;
 
-import io.aitta.api.scan.SnapshotService;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -14,6 +13,7 @@ import io.aitta.api.keys.WriteService;
 import io.aitta.api.locks.LeaseService;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
+import io.aitta.api.scan.SnapshotService;
 import io.aitta.api.watch.WatchService;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -127,7 +127,19 @@ record KvService(
         var snapshots = new SnapshotService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator, collections);
         return call -> new KvService(
-                partitions, routing, reads, writes, batches, commands, scans, ranges, snapshots, watches, clock, threads, call);
+                partitions,
+                routing,
+                reads,
+                writes,
+                batches,
+                commands,
+                scans,
+                ranges,
+                snapshots,
+                watches,
+                clock,
+                threads,
+                call);
     }
 
     /** Runs a request that waits out the switch of a load. */
@@ -348,7 +360,9 @@ record KvService(
 
     @Override
     public Source<WatchResponse, NotUsed> watch(WatchRequest request) {
-        return Listings.lists(request) ? new Listings(snapshots, scans, watches).watch(request, call) : watches.watch(request, call);
+        return Listings.lists(request)
+                ? new Listings(snapshots, scans, watches).watch(request, call)
+                : watches.watch(request, call);
     }
 
     @Override

@@ -1,7 +1,5 @@
 package io.aitta.api.grpc;
 
-import io.aitta.api.watch.WatchService;
-import java.util.concurrent.CompletionStage;
 import com.google.common.math.LongMath;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -10,6 +8,7 @@ import io.aitta.api.Call;
 import io.aitta.api.TableSnapshot;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.scan.SnapshotService;
+import io.aitta.api.watch.WatchService;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.ListingToken;
 import io.aitta.proto.v1.ErrorReason;
@@ -24,6 +23,7 @@ import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.pf.PFBuilder;
@@ -44,13 +44,16 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
 
     /** Whether a request begins or continues a listing. */
     static boolean lists(WatchRequest request) {
-        return request.getToken().isEmpty() ? request.getList() : request.getToken().startsWith(MARK);
+        return request.getToken().isEmpty()
+                ? request.getList()
+                : request.getToken().startsWith(MARK);
     }
 
     Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
         watches.check(request);
         ListingToken from = decode(request.getToken());
-        // Until the first page, a client's token begins the listing anew, so a listing of one page needs its snapshot no longer.
+        // Until the first page, a client's token begins the listing anew, so a listing of one page needs its snapshot
+        // no longer.
         var established = Source.single(withToken(WatchResponse.newBuilder(), from));
         var responses = Source.lazyCompletionStage(() -> withSnapshot(from, request, call))
                 .flatMapConcat(start -> established.concat(listThenWatch(request, start, call)));
@@ -82,7 +85,9 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
                     if (failure != null) {
                         throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
                     }
-                    return ListingToken.newBuilder().setSnapshot(taken.getSnapshot()).build();
+                    return ListingToken.newBuilder()
+                            .setSnapshot(taken.getSnapshot())
+                            .build();
                 });
     }
 
@@ -104,7 +109,8 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
     }
 
     private Source<WatchResponse, NotUsed> listThenWatch(WatchRequest request, ListingToken from, Call call) {
-        var snapshot = TableSnapshot.decode(from.getSnapshot(), scans.routing().now().table(request.getTable()));
+        var snapshot =
+                TableSnapshot.decode(from.getSnapshot(), scans.routing().now().table(request.getTable()));
         ByteString afterListing = snapshot.positions().encode();
         var scan = ScanRequest.newBuilder()
                 .setHeader(RequestHeader.newBuilder().setSnapshot(from.getSnapshot()))
@@ -119,15 +125,17 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
                     var response = WatchResponse.newBuilder();
                     page.getEntriesList().forEach(entry -> response.addEvents(eventOf(entry)));
                     if (!page.getCursor().isEmpty()) {
-                        return withToken(response, from.toBuilder().setCursor(page.getCursor()).build());
+                        return withToken(
+                                response,
+                                from.toBuilder().setCursor(page.getCursor()).build());
                     }
                     discard(snapshot, numbered.second() > 0 || !from.getCursor().isEmpty());
                     return response.addEvents(Event.newBuilder().setKind(Event.Kind.KIND_END_OF_LISTING))
                             .setToken(afterListing)
                             .build();
                 })
-                .concatLazy(Source.lazySource(
-                        () -> watches.watch(request.toBuilder().setToken(afterListing).build(), call)));
+                .concatLazy(Source.lazySource(() ->
+                        watches.watch(request.toBuilder().setToken(afterListing).build(), call)));
     }
 
     /** @param hasSentCursor whether the client may have a token that needs the snapshot */
@@ -165,6 +173,8 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
 
     private static ApiException badToken() {
         return ApiException.inField(
-                ErrorReason.BAD_TOKEN, "token", "cannot continue from this token; send a token from the same watch, or none");
+                ErrorReason.BAD_TOKEN,
+                "token",
+                "cannot continue from this token; send a token from the same watch, or none");
     }
 }

@@ -1,9 +1,9 @@
 package io.aitta.api.keys;
 
-import io.aitta.api.TableSnapshot;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.TableRoutes;
+import io.aitta.api.TableSnapshot;
 import io.aitta.common.ApiEnums;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;
@@ -59,7 +59,8 @@ public final class ReadFreshness {
             ReadConsistency consistency, long maxStalenessMillis, RequestHeader header, TableRoutes table) {
         table.requireInService();
         if (!header.getSnapshot().isEmpty()) {
-            return new ReadFreshness(ReadLevel.STRONG, Map.of(), table, TableSnapshot.decode(header.getSnapshot(), table));
+            return new ReadFreshness(
+                    ReadLevel.STRONG, Map.of(), table, TableSnapshot.decode(header.getSnapshot(), table));
         }
         ReadConsistency requested =
                 consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED ? table.defaultConsistency() : consistency;

@@ -57,7 +57,8 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
     public CompletionStage<TakeSnapshotResponse> take(TakeSnapshotRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         TableSnapshot.requireEnabled(table);
-        SlotRange slots = ResolvedRange.of(request.getRange(), table, checks.limits()).slots();
+        SlotRange slots =
+                ResolvedRange.of(request.getRange(), table, checks.limits()).slots();
         byte[] name = new byte[NAME_BYTES];
         NAMES.nextBytes(name);
         byte[] pin = Pins.take(ByteString.copyFrom(name), slots, lifetimeMillis(request));
@@ -95,10 +96,14 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                         .setPartition(pinned.partition().partition())
                         .setIndex(pinned.reply().index())
                         .build());
-        var parts = entries.stream().map(entry -> partOf(table, name, entry, call)).toList();
+        var parts =
+                entries.stream().map(entry -> partOf(table, name, entry, call)).toList();
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
                 .thenApply(all -> snapshotOf(
-                        name, table, slots, parts.stream().map(CompletableFuture::join).toList()))
+                        name,
+                        table,
+                        slots,
+                        parts.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((snapshot, failure) -> {
                     if (failure != null || call.context().isCancelled()) {
                         close(table, name, entries.stream().map(PartitionIndex::getPartition), laterDeadline());
@@ -160,7 +165,11 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
 
     private CompletionStage<List<Response>> close(TableSnapshot snapshot, long deadlineNanos) {
         var pinned = snapshot.positions();
-        return close(pinned.table(), snapshot.name(), pinned.positions().stream().map(WatchPosition::partition), deadlineNanos);
+        return close(
+                pinned.table(),
+                snapshot.name(),
+                pinned.positions().stream().map(WatchPosition::partition),
+                deadlineNanos);
     }
 
     private CompletionStage<List<Response>> close(

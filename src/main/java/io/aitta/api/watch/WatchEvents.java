@@ -158,8 +158,7 @@ final class WatchEvents {
         }
         event.setCommand(KeyspaceEvent.of(change) == KeyspaceEvent.SILENT ? "" : change.getEvent());
         if (form == Form.WRITTEN_ROWS) {
-            return event.addAllDeletedRanges(change.getDeletedRangesList())
-                    .addAllFields(change.getFieldsList());
+            return event.addAllDeletedRanges(change.getDeletedRangesList()).addAllFields(change.getFieldsList());
         }
         event.clearValue();
         if (change.getType() != ValueType.VALUE_TYPE_STRING) {
@@ -170,8 +169,7 @@ final class WatchEvents {
                     .setOffset(Chunks.offsetOf(chunk.getName()))
                     .setData(chunk.getValue());
         }
-        return event.setKind(Event.Kind.KIND_PATCHED)
-                .setLength(Chunks.lengthIn(change.getValue()));
+        return event.setKind(Event.Kind.KIND_PATCHED).setLength(Chunks.lengthIn(change.getValue()));
     }
 
     private static Event.Kind kind(Change.Kind kind) {

@@ -1,10 +1,9 @@
 package io.aitta.api.watch;
 
-import io.aitta.api.WatchPosition;
-import io.aitta.api.WatchToken;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.TableRoutes;
+import io.aitta.api.WatchPosition;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Seals;

@@ -1,12 +1,11 @@
 package io.aitta.api.watch;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.WatchPosition;
-import io.aitta.api.WatchToken;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.TableRoutes;
+import io.aitta.api.WatchToken;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;

@@ -1,13 +1,13 @@
 package io.aitta.api.watch;
 
-import io.aitta.api.WatchPosition;
-import io.aitta.api.WatchToken;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Iterables;
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.Routing;
+import io.aitta.api.WatchPosition;
+import io.aitta.api.WatchToken;
 import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.Invariant;
 import io.aitta.kv.types.CollectionCodec;

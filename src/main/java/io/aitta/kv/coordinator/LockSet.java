@@ -1,6 +1,5 @@
 package io.aitta.kv.coordinator;
 
-import io.aitta.proto.record.v1.Pin;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -15,6 +14,7 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.LockOutcome;
 import io.aitta.proto.record.v1.LockRequest;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.WatchedKey;
@@ -291,7 +291,10 @@ final class LockSet {
     }
 
     private LockRequest wantedLocks() {
-        var request = LockRequest.newBuilder().addAllWatched(wantedWatches).addAllSessions(wantedSessions).addAllPins(wantedPins);
+        var request = LockRequest.newBuilder()
+                .addAllWatched(wantedWatches)
+                .addAllSessions(wantedSessions)
+                .addAllPins(wantedPins);
         return (wantsAll ? request.setAll(SlotRanges.encode(slots)) : request.addAllKeys(wantedKeys)).build();
     }
 

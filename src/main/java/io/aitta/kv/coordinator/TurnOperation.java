@@ -1,10 +1,9 @@
 package io.aitta.kv.coordinator;
 
-import io.aitta.proto.v1.TurnNumber;
-import io.aitta.kv.Pins;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Pins;
 import io.aitta.kv.RangeUse;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
@@ -12,6 +11,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;

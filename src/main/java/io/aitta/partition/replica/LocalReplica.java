@@ -1,10 +1,10 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.EventOptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.CommandTable;
+import io.aitta.kv.EventOptions;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.binlog.ChangeLog;

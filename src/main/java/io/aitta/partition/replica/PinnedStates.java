@@ -1,8 +1,5 @@
 package io.aitta.partition.replica;
 
-import java.util.function.LongSupplier;
-import java.util.Set;
-import java.util.HashSet;
 import com.google.common.collect.HashBasedTable;
 import com.google.common.collect.Table;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -10,7 +7,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.Pin;
 import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 

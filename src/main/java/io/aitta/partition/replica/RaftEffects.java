@@ -1,8 +1,5 @@
 package io.aitta.partition.replica;
 
-import java.util.List;
-import io.aitta.proto.record.v1.Pin;
-import io.aitta.proto.record.v1.Effects;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.kv.space.KeyspaceEvent;
@@ -11,11 +8,13 @@ import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.raft.Command;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
 import io.aitta.raft.RaftNode;
 import io.aitta.storage.journal.BinlogState;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -1,14 +1,13 @@
 package io.aitta.partition.routing;
 
 import com.google.common.collect.Lists;
-import io.aitta.kv.KeySlots;
 import com.google.protobuf.ByteString;
-import io.aitta.partition.replica.requests.PinnedReply;
 import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.DividedRead;
+import io.aitta.kv.KeySlots;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
@@ -27,6 +26,7 @@ import io.aitta.partition.replica.requests.ChangesReply;
 import io.aitta.partition.replica.requests.CountReply;
 import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.PinnedReply;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;

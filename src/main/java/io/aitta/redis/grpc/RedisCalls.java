@@ -1,6 +1,5 @@
 package io.aitta.redis.grpc;
 
-import io.aitta.api.TableSnapshot;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Ascii;
@@ -12,6 +11,7 @@ import io.aitta.api.CommandService;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.TableRoutes;
+import io.aitta.api.TableSnapshot;
 import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.ReadFreshness;

@@ -43,7 +43,12 @@ final class RocksPin implements ReplicaStore.PinnedState {
                 .call(
                         "read keys",
                         () -> replica.serve(
-                                gets, commands, rows.rows(), state, ApplyStates.revisionOf(state), ReadTime.at(nowMillis)));
+                                gets,
+                                commands,
+                                rows.rows(),
+                                state,
+                                ApplyStates.revisionOf(state),
+                                ReadTime.at(nowMillis)));
     }
 
     @Override

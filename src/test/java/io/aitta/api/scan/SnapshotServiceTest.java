@@ -2,7 +2,6 @@ package io.aitta.api.scan;
 
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
@@ -78,7 +77,10 @@ class SnapshotServiceTest {
         fill(1);
         var snapshot = take(TakeSnapshotRequest.newBuilder()).getSnapshot();
         var admin = aitta.client().admin();
-        admin.splitTable(SplitTableRequest.newBuilder().setName(table.name()).setPartitions(2).build());
+        admin.splitTable(SplitTableRequest.newBuilder()
+                .setName(table.name())
+                .setPartitions(2)
+                .build());
         var describe = DescribeTableRequest.newBuilder().setName(table.name()).build();
         Await.until(
                 "the table is split",
@@ -113,7 +115,10 @@ class SnapshotServiceTest {
         var expire = ExpireRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8("k100"));
         var snapshot = take(TakeSnapshotRequest.newBuilder()).getSnapshot();
         stubs.kv().expire(expire.setTimeToLiveMillis(1).build());
-        Await.until("the key has expired", LIMIT, () -> !get(ByteString.EMPTY, "k100").getFound());
+        Await.until(
+                "the key has expired",
+                LIMIT,
+                () -> !get(ByteString.EMPTY, "k100").getFound());
         assertThat(get(snapshot, "k100").getFound()).isTrue();
 
         // On a slow machine, the lifetime can be over before the snapshot is complete.
@@ -121,7 +126,9 @@ class SnapshotServiceTest {
         Await.until(
                 "a brief snapshot is taken",
                 LIMIT,
-                () -> PlainStubs.reasonOf(() -> brief.add(take(TakeSnapshotRequest.newBuilder().setLifetimeMillis(500)).getSnapshot()))
+                () -> PlainStubs.reasonOf(() ->
+                                brief.add(take(TakeSnapshotRequest.newBuilder().setLifetimeMillis(500))
+                                        .getSnapshot()))
                         .isEmpty());
         Await.until(
                 "its lifetime is over",
@@ -137,7 +144,8 @@ class SnapshotServiceTest {
         table.flush().await();
 
         assertThat(taken.getHeader().getPositionsList()).hasSize(1);
-        assertThat(scan(taken.getSnapshot(), ScanRequest.newBuilder().setRange(tagged))).hasSize(1);
+        assertThat(scan(taken.getSnapshot(), ScanRequest.newBuilder().setRange(tagged)))
+                .hasSize(1);
         assertRejected(ErrorReason.BAD_SNAPSHOT, () -> get(taken.getSnapshot(), "k100"));
         assertRejected(ErrorReason.BAD_SNAPSHOT, () -> scan(taken.getSnapshot(), ScanRequest.newBuilder()));
     }
@@ -154,14 +162,22 @@ class SnapshotServiceTest {
         var page = ScanRequest.newBuilder().setTable(table.name()).setLimit(1);
         var cursor = stubs.kv().scanPage(page.setHeader(at(snapshot)).build()).getCursor();
 
-        assertRejected(ErrorReason.BAD_SNAPSHOT, () -> stubs.kv().set(set.setHeader(at(snapshot)).build()));
-        assertRejected(ErrorReason.BAD_SNAPSHOT, () -> stubs.kv().execute(command.setHeader(at(snapshot)).build()));
+        assertRejected(
+                ErrorReason.BAD_SNAPSHOT,
+                () -> stubs.kv().set(set.setHeader(at(snapshot)).build()));
+        assertRejected(
+                ErrorReason.BAD_SNAPSHOT,
+                () -> stubs.kv().execute(command.setHeader(at(snapshot)).build()));
         assertRejected(ErrorReason.BAD_SNAPSHOT, () -> get(copyFromUtf8("nonsense"), "k"));
-        assertRejected(ErrorReason.BAD_SNAPSHOT, () -> take(TakeSnapshotRequest.newBuilder().setLifetimeMillis(-1)));
+        assertRejected(
+                ErrorReason.BAD_SNAPSHOT,
+                () -> take(TakeSnapshotRequest.newBuilder().setLifetimeMillis(-1)));
         for (var unfit : List.of(other, ByteString.EMPTY)) {
             assertRejected(
                     ErrorReason.BAD_CURSOR,
-                    () -> stubs.kv().scanPage(page.setHeader(at(unfit)).setCursor(cursor).build()));
+                    () -> stubs.kv()
+                            .scanPage(
+                                    page.setHeader(at(unfit)).setCursor(cursor).build()));
         }
         table = aitta.createTable(1);
         assertRejected(ErrorReason.BAD_SNAPSHOT, () -> get(snapshot, "k"));
@@ -182,7 +198,8 @@ class SnapshotServiceTest {
         assertRejected(ErrorReason.TOO_MANY_SNAPSHOTS, () -> stubs.kv().takeSnapshot(request));
         assertThat(get(open.getFirst(), "k100").getFound()).isTrue();
         close(open.getFirst());
-        assertThat(get(stubs.kv().takeSnapshot(request).getSnapshot(), "k100").getFound()).isTrue();
+        assertThat(get(stubs.kv().takeSnapshot(request).getSnapshot(), "k100").getFound())
+                .isTrue();
     }
 
     private TakeSnapshotResponse take(TakeSnapshotRequest.Builder request) {
@@ -190,7 +207,11 @@ class SnapshotServiceTest {
     }
 
     private void close(ByteString snapshot) {
-        stubs.kv().closeSnapshot(CloseSnapshotRequest.newBuilder().setTable(table.name()).setSnapshot(snapshot).build());
+        stubs.kv()
+                .closeSnapshot(CloseSnapshotRequest.newBuilder()
+                        .setTable(table.name())
+                        .setSnapshot(snapshot)
+                        .build());
     }
 
     private static RequestHeader at(ByteString snapshot) {
@@ -198,7 +219,12 @@ class SnapshotServiceTest {
     }
 
     private GetResponse get(ByteString snapshot, String key) {
-        return stubs.kv().get(GetRequest.newBuilder().setTable(table.name()).setHeader(at(snapshot)).setKey(copyFromUtf8(key)).build());
+        return stubs.kv()
+                .get(GetRequest.newBuilder()
+                        .setTable(table.name())
+                        .setHeader(at(snapshot))
+                        .setKey(copyFromUtf8(key))
+                        .build());
     }
 
     private List<Map.Entry<String, String>> scan(ByteString snapshot, ScanRequest.Builder request) {
@@ -207,7 +233,8 @@ class SnapshotServiceTest {
         do {
             var page = stubs.kv().scanPage(request.build());
             page.getEntriesList()
-                    .forEach(entry -> entries.add(Map.entry(entry.getKey().toStringUtf8(), entry.getValue().toStringUtf8())));
+                    .forEach(entry -> entries.add(Map.entry(
+                            entry.getKey().toStringUtf8(), entry.getValue().toStringUtf8())));
             request.setCursor(page.getCursor());
         } while (!request.getCursor().isEmpty());
         return entries;

@@ -41,11 +41,16 @@ class RealWatchTest {
     void aListingAndItsWatchHaveNeitherAGapNorARepeatWhileKeysChange() {
         table = aitta.createTable(4);
         var counting = CompletableFuture.runAsync(() -> {
-            IntStream.range(0, 400).forEach(i -> table.increment("n/" + i % 20, 1).await());
+            IntStream.range(0, 400)
+                    .forEach(i -> table.increment("n/" + i % 20, 1).await());
         });
-        Await.until("some keys exist", Duration.ofSeconds(60), () -> table.exists("n/19").await());
+        Await.until(
+                "some keys exist",
+                Duration.ofSeconds(60),
+                () -> table.exists("n/19").await());
         var counts = new HashMap<ByteString, Integer>();
-        var responses = watch(WatchRequest.newBuilder().setPrefix(copyFromUtf8("n/")).setList(true));
+        var responses =
+                watch(WatchRequest.newBuilder().setPrefix(copyFromUtf8("n/")).setList(true));
         boolean isListed = false;
         while (!isListed || counts.values().stream().anyMatch(count -> count < 20)) {
             for (Event event : responses.next().getEventsList()) {
@@ -81,22 +86,31 @@ class RealWatchTest {
             events.addAll(response.getEventsList());
         }
         assertThat(events).hasSize(22);
-        assertThat(events.subList(0, 20)).map(event -> event.getKey().toStringUtf8()).isEqualTo(keys);
+        assertThat(events.subList(0, 20))
+                .map(event -> event.getKey().toStringUtf8())
+                .isEqualTo(keys);
         assertThat(events.get(20).getKind()).isEqualTo(Event.Kind.KIND_END_OF_LISTING);
         var forged = WatchRequest.newBuilder().setToken(copyFromUtf8("L\n\1x"));
-        assertThat(PlainStubs.reasonOf(() -> watch(forged).forEachRemaining(_ -> {}))).isEqualTo("BAD_TOKEN");
+        assertThat(PlainStubs.reasonOf(() -> watch(forged).forEachRemaining(_ -> {})))
+                .isEqualTo("BAD_TOKEN");
     }
 
     @Test
     void aWatchListsOneKeyOrBeginsAtASnapshot() {
         table = aitta.createTable(2);
         List.of("k", "k2").forEach(key -> table.set(key, "1").await());
-        var taken = stubs.kv().takeSnapshot(TakeSnapshotRequest.newBuilder().setTable(table.name()).build());
+        var taken = stubs.kv()
+                .takeSnapshot(
+                        TakeSnapshotRequest.newBuilder().setTable(table.name()).build());
         table.set("k", "2").await();
 
         var key = WatchRequest.newBuilder().setKey(copyFromUtf8("k"));
-        assertThat(events(watch(key.clone().setList(true)), 2)).map(RealWatchTest::text).containsExactly("KIND_LISTED k=2", "KIND_END_OF_LISTING =");
-        assertThat(events(watch(key.setToken(taken.getWatchToken())), 1)).map(RealWatchTest::text).containsExactly("KIND_SET k=2");
+        assertThat(events(watch(key.clone().setList(true)), 2))
+                .map(RealWatchTest::text)
+                .containsExactly("KIND_LISTED k=2", "KIND_END_OF_LISTING =");
+        assertThat(events(watch(key.setToken(taken.getWatchToken())), 1))
+                .map(RealWatchTest::text)
+                .containsExactly("KIND_SET k=2");
     }
 
     @Test
@@ -114,7 +128,8 @@ class RealWatchTest {
         Await.until("the primary knows the option", Duration.ofSeconds(60), () -> {
             table.set("{a}1", "old").await();
             var last = events(responses, 1).getLast();
-            return last.hasPrevious() && last.getPrevious().getValue().toStringUtf8().equals("old");
+            return last.hasPrevious()
+                    && last.getPrevious().getValue().toStringUtf8().equals("old");
         });
         var now = watch(WatchRequest.newBuilder().setPrefix(copyFromUtf8("{a}")));
         now.next();
@@ -122,13 +137,18 @@ class RealWatchTest {
         // The tag "b" is in the other partition.
         var transaction = TransactionRequest.newBuilder().setTable(table.name());
         for (String key : List.of("{a}1", "{b}1", "{a}2")) {
-            var set = TransactionOperation.Set.newBuilder().setKey(copyFromUtf8(key)).setValue(copyFromUtf8("new"));
+            var set = TransactionOperation.Set.newBuilder()
+                    .setKey(copyFromUtf8(key))
+                    .setValue(copyFromUtf8("new"));
             transaction.addThenOperationsBuilder().setSet(set);
         }
         stubs.kv().transaction(transaction.build());
         table.delete("{a}1").await();
         var brief = SetRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8("{a}2"));
-        stubs.kv().set(brief.setValue(copyFromUtf8("brief")).setTimeToLiveMillis(1).build());
+        stubs.kv()
+                .set(brief.setValue(copyFromUtf8("brief"))
+                        .setTimeToLiveMillis(1)
+                        .build());
 
         assertThat(events(now, 5))
                 .map(RealWatchTest::text)
@@ -153,8 +173,11 @@ class RealWatchTest {
     }
 
     private static String text(Event event) {
-        return event.getKind() + " " + event.getKey().toStringUtf8() + "=" + event.getValue().toStringUtf8()
-                + (event.hasPrevious() ? " was " + event.getPrevious().getValue().toStringUtf8() : "")
+        return event.getKind() + " " + event.getKey().toStringUtf8() + "="
+                + event.getValue().toStringUtf8()
+                + (event.hasPrevious()
+                        ? " was " + event.getPrevious().getValue().toStringUtf8()
+                        : "")
                 + (event.getContinues() ? " ..." : "");
     }
 }

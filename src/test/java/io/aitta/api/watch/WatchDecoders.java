@@ -1,7 +1,5 @@
 package io.aitta.api.watch;
 
-import io.aitta.api.WatchPosition;
-import io.aitta.api.WatchToken;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.hash.Hashing;
@@ -10,6 +8,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.RoutingTable;
+import io.aitta.api.WatchPosition;
+import io.aitta.api.WatchToken;
 import io.aitta.common.SlotRange;
 import io.aitta.decoders.Hostile;
 import io.aitta.decoders.Meter;

@@ -1,7 +1,5 @@
 package io.aitta.api.watch;
 
-import io.aitta.api.WatchPosition;
-import io.aitta.api.WatchToken;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -9,6 +7,7 @@ import io.aitta.api.Eventually;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
+import io.aitta.api.WatchToken;
 import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;

@@ -86,7 +86,12 @@ class PinnedStatesTest {
     private void pin(PartitionId partition, String name, int lifetimeMillis) {
         var pin = Pin.newBuilder().setName(ByteString.copyFromUtf8(name)).setLifetimeMillis(lifetimeMillis);
         states.apply(
-                partition, () -> index++, List.of(pin.build()), isPrimary, () -> new FakePinnedState(open, index), nowNanos);
+                partition,
+                () -> index++,
+                List.of(pin.build()),
+                isPrimary,
+                () -> new FakePinnedState(open, index),
+                nowNanos);
     }
 
     private Class<?> find(PartitionId partition, String name) {

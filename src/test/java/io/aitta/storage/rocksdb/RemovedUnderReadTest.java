@@ -1,9 +1,9 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Await;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.ReadTime;

@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.EventOptions;
 import static io.aitta.storage.rocksdb.Writes.apply;
 import static io.aitta.storage.rocksdb.Writes.read;
 import static io.aitta.storage.rocksdb.Writes.set;
@@ -14,6 +13,7 @@ import io.aitta.Simulator;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.EvaluatorBuilder;
+import io.aitta.kv.EventOptions;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.KeySpan;
@@ -442,9 +442,10 @@ class RowCacheTest {
                             .boxed()
                             .toList());
         };
-        Runnable trial = () -> new Trials(DataCommands.TABLE, replica.applyState(), EventOptions.NONE, 1, System::nanoTime)
-                .ofReads(gets)
-                .forEach(each -> each.run(replica.rows(), 1));
+        Runnable trial =
+                () -> new Trials(DataCommands.TABLE, replica.applyState(), EventOptions.NONE, 1, System::nanoTime)
+                        .ofReads(gets)
+                        .forEach(each -> each.run(replica.rows(), 1));
         var isDone = new AtomicBoolean();
         var threads = Executors.newCachedThreadPool();
         var readers = Stream.of(check, check, trial)

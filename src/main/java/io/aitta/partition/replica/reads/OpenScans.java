@@ -1,15 +1,12 @@
 package io.aitta.partition.replica.reads;
 
-import java.util.LinkedHashSet;
-import java.util.HashMap;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;

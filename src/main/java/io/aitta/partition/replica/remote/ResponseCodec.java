@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.remote;
 
-import io.aitta.partition.replica.requests.PinnedReply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.SlotRanges;
@@ -11,6 +10,7 @@ import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.ChangesReply;
 import io.aitta.partition.replica.requests.CountReply;
 import io.aitta.partition.replica.requests.PartitionNames;
+import io.aitta.partition.replica.requests.PinnedReply;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.RunReply;
 import io.aitta.partition.replica.requests.ScanReply;

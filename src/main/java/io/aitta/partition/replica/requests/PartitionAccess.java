@@ -168,7 +168,8 @@ public interface PartitionAccess {
      *
      * @param index of the log entry with the pin, or a later one
      */
-    default CompletionStage<PinnedReply> pinned(PartitionId partition, ByteString name, long index, long deadlineNanos) {
+    default CompletionStage<PinnedReply> pinned(
+            PartitionId partition, ByteString name, long index, long deadlineNanos) {
         return CompletableFuture.completedFuture(new Rejection(ErrorReason.INTERNAL, "snapshots are not available"));
     }
 

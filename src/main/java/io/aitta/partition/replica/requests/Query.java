@@ -11,7 +11,14 @@ import java.util.List;
 
 /** What a {@code Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
 public sealed interface Query
-        permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release, Query.Search, Query.Run, Query.AtSnapshot {
+        permits Query.Keys,
+                ScanQuery,
+                Query.Count,
+                Query.Changes,
+                Query.Release,
+                Query.Search,
+                Query.Run,
+                Query.AtSnapshot {
     /**
      * The {@code SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
      * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.

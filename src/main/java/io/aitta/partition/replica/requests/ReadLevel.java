@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.requests;
-import io.aitta.common.SlotRange;
+
 import com.google.protobuf.ByteString;
+import io.aitta.common.SlotRange;
 
 /** How fresh a read must be. */
 public sealed interface ReadLevel {

@@ -12,7 +12,15 @@ import java.util.List;
  * @param cause distinguishes the cases that share a reason, for the node that has sent the request
  */
 public record Rejection(ErrorReason reason, RejectionCause cause, String message)
-        implements WriteReply, GetReply, SpanningReply, ScanReply, ChangesReply, CountReply, SearchReply, RunReply, PinnedReply {
+        implements WriteReply,
+                GetReply,
+                SpanningReply,
+                ScanReply,
+                ChangesReply,
+                CountReply,
+                SearchReply,
+                RunReply,
+                PinnedReply {
     public Rejection(ErrorReason reason, String message) {
         this(reason, RejectionCause.SAME_AS_REASON, message);
     }

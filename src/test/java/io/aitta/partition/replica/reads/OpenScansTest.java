@@ -1,22 +1,16 @@
 package io.aitta.partition.replica.reads;
 
-import io.aitta.partition.replica.FakePinnedState;
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.FakePinnedState;
 import io.aitta.partition.replica.reads.OpenScans.Snapshot;
 import io.aitta.partition.replica.reads.OpenScans.Taken;
-import io.aitta.proto.record.v1.ApplyStateRecord;
-import io.aitta.storage.rocksdb.ContentDigest;
-import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 class OpenScansTest {

@@ -17,7 +17,6 @@ import io.aitta.raft.Term;
 import io.aitta.storage.journal.Replays;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 import org.junit.jupiter.api.BeforeEach;

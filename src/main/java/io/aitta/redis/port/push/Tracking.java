@@ -8,6 +8,7 @@ import io.aitta.api.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.ScanQuery;
@@ -333,7 +334,7 @@ public final class Tracking {
                 for (var change : changes) {
                     if (change.getKind() == Change.Kind.RANGE_DELETED) {
                         trackers.forEach(Tracking.this::invalidateAll);
-                    } else {
+                    } else if (!LeaseKeys.contains(change.getKey())) {
                         changed(change.getKey());
                     }
                 }

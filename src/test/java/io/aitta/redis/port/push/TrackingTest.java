@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.redis.port.RedisNodeFixture;
 import io.aitta.redis.port.RespClient;
+import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -94,6 +95,15 @@ class TrackingTest extends RedisNodeFixture {
         assertThat(client.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "us"))
                 .asString()
                 .startsWith("-ERR Prefix 'us' overlaps with an existing prefix 'user:'");
+    }
+
+    @Test
+    void aBroadcastLacksTheKeysOfLeasesThemselves() {
+        track("BCAST");
+        try (var _ = aitta.client().table(table).lease(Duration.ofMinutes(1))) {
+            write("SET a 1");
+            expect(client, "[invalidate, [a]]");
+        }
     }
 
     @Test

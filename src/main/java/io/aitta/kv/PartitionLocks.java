@@ -114,7 +114,13 @@ final class PartitionLocks {
             // An element of the write set goes to the oldest waiter, before the next turn can take it.
             waiters.serve(entry);
         }
-        return entry.answerRegardless(outcome(lock(request, entry), entry));
+        var outcome = lock(request, entry);
+        for (var pin : request.getPinsList()) {
+            if (pin.getLifetimeMillis() == 0 || outcome.getStatus() == LockOutcome.Status.GRANTED) {
+                entry.effects().addPins(pin);
+            }
+        }
+        return entry.answerRegardless(outcome(outcome, entry));
     }
 
     /**
@@ -220,7 +226,6 @@ final class PartitionLocks {
             waits.forgetRecalled();
         }
         store(next, entry);
-        entry.effects().addAllPins(request.getPinsList());
         entry.keys().respect(LockedKeys.NONE);
         var granted = responder.grant(request, entry);
         entry.keys().respect(locked);

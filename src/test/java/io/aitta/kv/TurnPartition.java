@@ -32,9 +32,11 @@ import io.aitta.proto.record.v1.WatermarkResponse;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
@@ -52,6 +54,10 @@ final class TurnPartition {
     private record Uncommitted(byte[] entry, Runnable respond) {}
 
     final int id;
+
+    /** The names of the pins that the log has opened, and not closed. */
+    final Set<ByteString> pins = new HashSet<>();
+
     private final TurnWorld world;
     private final TurnWatermarks watermarks;
     private MemoryState primary = new MemoryState();
@@ -239,6 +245,13 @@ final class TurnPartition {
 
     private void apply(Effects effects) {
         watermarks.beforeApply(effects, versions);
+        for (var pin : effects.getPinsList()) {
+            if (pin.getLifetimeMillis() == 0) {
+                pins.remove(pin.getName());
+            } else {
+                pins.add(pin.getName());
+            }
+        }
         for (var change : EffectsCodec.forWatchers(effects)) {
             world.trace(() -> "partition " + id + ": " + change.getKind() + " "
                     + change.getKey().toStringUtf8());

@@ -173,7 +173,10 @@ public final class Coordinator {
 
     /** Ends an evaluated turn without effect, because the log takes no entry now. */
     public void abort() {
-        Invariant.check(isEvaluated(), "a turn is aborted that is not evaluated");
+        if (!(state instanceof Evaluated evaluated)) {
+            throw Invariant.broken("a turn is aborted that is not evaluated");
+        }
+        evaluated.turn.closeUnusedPins(false);
         // Drop the cached write sessions: they contain the outcomes of this turn, which will never be logged.
         close();
         sessions = null;
@@ -191,6 +194,7 @@ public final class Coordinator {
         table.unloadIfMemoryIsShort(List.of());
         sessionFloorMillis = table.floorMillis();
         tail = committing.built.tail();
+        committing.turn.closeUnusedPins(true);
         participants.committed(committing.built.writeSets());
         committing.turn.close();
         var summary = committing.turn.summary();

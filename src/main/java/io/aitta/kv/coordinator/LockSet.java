@@ -66,6 +66,9 @@ final class LockSet {
     private final Map<SessionRecord, ByteString> knownOutcomes = new HashMap<>();
     private final Set<Pin> pinned = new HashSet<>();
 
+    /** The pins that the partition may have logged, even if it has not responded. */
+    private final Set<Pin> requestedPins = new LinkedHashSet<>();
+
     /** The newest response that has granted locks, without its rows; null until then. */
     private @Nullable LockOutcome grant;
 
@@ -212,6 +215,15 @@ final class LockSet {
         return isPinned;
     }
 
+    /** Has the next lock request close the turn's pins, except for those with these names. */
+    void closePinsExcept(Set<ByteString> names) {
+        for (var pin : requestedPins) {
+            if (!names.contains(pin.getName())) {
+                participant.closePin(pin.getName());
+            }
+        }
+    }
+
     /** Whether further operations should wait for the next turn, so that their keys do not lock the whole partition. */
     boolean hasManyKeys() {
         return !isAllLocked
@@ -245,6 +257,7 @@ final class LockSet {
             pending = Pending.NOTHING;
         } else if (pending == Pending.NOTHING && wantsLocks()) {
             participant.want(wantedLocks());
+            requestedPins.addAll(wantedPins);
             pending = Pending.LOCKS;
             sinceNanos = nowNanos;
         } else if (pending == Pending.NOTHING && fetchesRows && !wantedRows.isEmpty()

@@ -1,5 +1,6 @@
 package io.aitta.kv.coordinator;
 
+import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
@@ -7,10 +8,13 @@ import io.aitta.kv.coordinator.TurnMessage.SendLockRequest;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.LockOutcome;
 import io.aitta.proto.record.v1.LockRequest;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.v1.TurnNumber;
+import java.util.LinkedHashSet;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +54,9 @@ final class Participant {
      */
     private long lockedIn = NO_LOCKS;
 
+    /** Every lock request closes these pins of earlier turns, until one is acknowledged. */
+    private final Set<Pin> closedPins = new LinkedHashSet<>();
+
     /** The locks that the current turn waits for, as a lock request without a turn and a write set. */
     private @Nullable LockRequest wanted;
 
@@ -82,6 +89,10 @@ final class Participant {
         Invariant.check(writes == null, "a partition has granted locks without acknowledging its write set");
         writes = committed;
         mayHoldLocksOf(counter);
+    }
+
+    void closePin(ByteString name) {
+        closedPins.add(Pin.newBuilder().setName(name).build());
     }
 
     void mayHoldLocksOf(long counter) {
@@ -117,6 +128,7 @@ final class Participant {
         if (writes != null) {
             lockRequest.setWrites(writes);
         }
+        lockRequest.addAllPins(closedPins);
         pausedUntilNanos = OptionalLong.empty();
         sentNanos = nowNanos;
         inFlight = new SendLockRequest(id, lockRequest.setTurn(turn).build());
@@ -143,6 +155,7 @@ final class Participant {
         failure = null;
         roundTripNanos = nowNanos - sentNanos;
         var lockRequest = sent.lockRequest();
+        lockRequest.getPinsList().forEach(closedPins::remove);
         if (writes != null
                 && lockRequest.hasWrites()
                 && lockRequest.getWrites().getTurn().equals(writes.getTurn())) {

@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -270,6 +271,11 @@ final class Turn {
                 List.of(),
                 List.of());
         return new Built(result, built.tail(), built.sessions(), byPartition);
+    }
+
+    /** Pins are logged with the locks, also for operations that are then rejected or left to a later turn. No client can close those. */
+    void closeUnusedPins(boolean isCommitted) {
+        rows.closePinsExcept(isCommitted ? runner.takenSnapshots : Set.of());
     }
 
     TurnSummary summary() {

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -147,6 +148,11 @@ final class TurnRows {
             isMet &= note(lockSet, lockSet.needPin(snapshot.getPin()));
         }
         return isMet;
+    }
+
+    /** See {@link LockSet#closePinsExcept}. */
+    void closePinsExcept(Set<ByteString> names) {
+        lockSets.values().forEach(lockSet -> lockSet.closePinsExcept(names));
     }
 
     /** Needs the lock of a watched key, and its partition's comparison: see {@link #hasChanged}. */

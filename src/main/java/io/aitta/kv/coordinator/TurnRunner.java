@@ -97,6 +97,9 @@ final class TurnRunner {
      */
     private final WorkMemory.Claim claim;
 
+    /** The names of the snapshots that the entry's outcomes have. */
+    final Set<ByteString> takenSnapshots = new HashSet<>();
+
     private final Set<ByteString> writtenKeys = new HashSet<>();
     private final Map<SessionItem, SessionOutcome> remembered = new LinkedHashMap<>();
 
@@ -324,6 +327,9 @@ final class TurnRunner {
             return Delayed.ENTRY_FULL;
         }
         writtenKeys.addAll(keys);
+        if (result.hasPinned()) {
+            takenSnapshots.add(result.getPinned());
+        }
         if (session != null) {
             var record = session.toBuilder().setOutcome(UnsafeByteOperations.unsafeWrap(outcome));
             remembered.put(

@@ -13,9 +13,8 @@ import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySlots;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
-import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -95,7 +94,10 @@ public record BatchService(
         var writes = new ArrayList<Write>();
         var places = new HashMap<ByteString, Integer>();
         var id = IdempotencyKey.of(request, request.getHeader(), table, call);
-        for (int i = 0; i < request.getEntriesCount(); i++) {
+        // The entries with leases go to the coordinator. They come last, because each change of the path waits for the
+        // earlier writes.
+        var plainFirst = IntStream.concat(indexesOf(request, false), indexesOf(request, true));
+        for (int i : plainFirst.toArray()) {
             KeyValue entry = request.getEntries(i);
             if (requireNonNull(last.get(entry.getKey())) != i) {
                 continue;
@@ -116,6 +118,11 @@ public record BatchService(
                 });
     }
 
+    private static IntStream indexesOf(MultiSetRequest request, boolean hasLease) {
+        return IntStream.range(0, request.getEntriesCount())
+                .filter(index -> request.getEntries(index).getLease().isEmpty() != hasLease);
+    }
+
     private void checkLease(KeyValue entry, String field, TableRoutes table, Call call) {
         if (entry.hasCollection()) {
             throw ApiException.inField(
@@ -125,11 +132,9 @@ public record BatchService(
     }
 
     private static Write write(KeyValue entry, byte[] operation, TableRoutes table) {
-        if (entry.getLease().isEmpty()) {
-            return table.write(entry.getKey(), operation);
-        }
-        var slots = KeySlots.of(List.of(entry.getKey(), LeaseKeys.of(entry.getLease())));
-        return Write.toKeys(table.idOf(slots), slots, operation);
+        return entry.getLease().isEmpty()
+                ? table.write(entry.getKey(), operation)
+                : Write.toKeys(table.idOf(SlotRange.ALL), SlotRange.ALL, operation);
     }
 
     private byte[] operation(MultiSetRequest request, int index, TableRoutes table) {

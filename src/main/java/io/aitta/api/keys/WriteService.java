@@ -13,6 +13,7 @@ import io.aitta.kv.DividedRead;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.Outcome;
@@ -37,7 +38,11 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         write.check(request, new Checks(validator, table, call));
         var keys = write.keys(request);
         var operation = write.operation(request).setTable(validator.settings(table));
-        var slots = Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
+        // Most writes that attach a key need the coordinator. The others go there too, because a stream whose writes
+        // alternate
+        // between the coordinator and a partition waits at each change. The lease's own key is the last one.
+        boolean attachesKey = keys.size() > 1 && LeaseKeys.contains(keys.getLast());
+        var slots = attachesKey || Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
         if (!Operations.onlyReads(operation)) {
             IdempotencyKey.of(request, header, table, call).addTo(operation, keys.get(0));
         }

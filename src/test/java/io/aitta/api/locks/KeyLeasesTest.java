@@ -172,6 +172,21 @@ class KeyLeasesTest {
     }
 
     @Test
+    void aBatchOfAttachedAndPlainKeysTakesOnlyAFewLogEntries() {
+        String lease = grant(HOUR);
+        var request = MultiSetRequest.newBuilder().setTable(table.name());
+        for (int i = 0; i < 1_000; i++) {
+            request.addEntriesBuilder().setKey(copyFromUtf8("k" + i)).setLease(i % 2 == 0 ? lease : "");
+        }
+        long before = multiSet(lease, List.of("b")).getHeader().getPositions(0).getIndex();
+
+        assertThat(kv().multiSet(request.build()).getHeader().getPositions(0).getIndex() - before)
+                .isLessThan(50);
+        revoke(lease);
+        assertThat(keys()).hasSize(500);
+    }
+
+    @Test
     void aRetryWithARequestIdDoesNotAttachTheKeyAgain() {
         String lease = grant(HOUR);
         var set = request("k", lease)

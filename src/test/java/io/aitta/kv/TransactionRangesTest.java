@@ -104,7 +104,7 @@ class TransactionRangesTest {
                     .setRange(range)
                     .setReverse(random.nextBoolean())
                     .setKeysOnly(random.nextBoolean())
-                    .setLimit(random.nextInt(4) * random.nextInt(20));
+                    .setLimit((long) random.nextInt(4) * random.nextInt(20));
             long limit = scan.getLimit() == 0 ? Long.MAX_VALUE : scan.getLimit();
             var entries = (scan.getReverse() ? keys.reversed() : keys)
                     .stream()

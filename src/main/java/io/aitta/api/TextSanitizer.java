@@ -2,7 +2,7 @@ package io.aitta.api;
 
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
-import io.aitta.common.ByteText;
+import io.aitta.kv.ByteText;
 import java.util.Locale;
 
 /** Formats binary keys for display, as {@code OutsideText} does for text: limited in length, and free of control characters. */

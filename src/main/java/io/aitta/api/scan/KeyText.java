@@ -2,8 +2,8 @@ package io.aitta.api.scan;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.common.ByteText;
 import io.aitta.common.OutsideText;
+import io.aitta.kv.ByteText;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;

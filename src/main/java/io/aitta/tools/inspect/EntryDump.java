@@ -2,8 +2,8 @@ package io.aitta.tools.inspect;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import io.aitta.common.ByteText;
 import io.aitta.common.Invariant;
+import io.aitta.kv.ByteText;
 import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;

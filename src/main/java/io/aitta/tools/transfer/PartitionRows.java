@@ -3,7 +3,7 @@ package io.aitta.tools.transfer;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.ByteText;
+import io.aitta.kv.ByteText;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.types.Element;

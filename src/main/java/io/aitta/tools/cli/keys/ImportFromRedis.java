@@ -5,7 +5,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
-import io.aitta.common.ByteText;
+import io.aitta.kv.ByteText;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Table;

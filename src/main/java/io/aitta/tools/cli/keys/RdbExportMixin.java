@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
-import io.aitta.common.ByteText;
 import io.aitta.common.NumberedDatabases;
+import io.aitta.kv.ByteText;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
 import io.aitta.redis.rdb.RdbEncoder.Dialect;

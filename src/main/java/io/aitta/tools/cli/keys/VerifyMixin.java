@@ -1,7 +1,7 @@
 package io.aitta.tools.cli.keys;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.ByteText;
+import io.aitta.kv.ByteText;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.ExitStatus;

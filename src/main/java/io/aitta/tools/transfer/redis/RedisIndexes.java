@@ -3,7 +3,7 @@ package io.aitta.tools.transfer.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.ByteText;
+import io.aitta.kv.ByteText;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.tools.transfer.IndexDefinitions;
 import java.io.BufferedInputStream;

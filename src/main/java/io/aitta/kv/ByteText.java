@@ -1,4 +1,4 @@
-package io.aitta.common;
+package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import java.util.HexFormat;

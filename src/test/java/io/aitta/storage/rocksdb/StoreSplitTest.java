@@ -175,7 +175,8 @@ class StoreSplitTest {
                         .toArray(byte[][]::new));
         for (var span : List.of(KeySpan.ALL, KeySpan.ofPrefix(utf8("k")))) {
             // Deleting all keys takes one tombstone on each side of the row that seals the search indexes.
-            int tombstones = span.equals(KeySpan.ALL) ? 2 : 1;
+            // A flush also spares the three ranges of rows that are reserved for leases.
+            int tombstones = span.equals(KeySpan.ALL) ? 2 + 3 : 1;
             byte[] entry = Entries.evaluate(parent, 1, List.of(Operations.deleteRange(span, null)))
                     .entry();
             assertThat(RowLayout.rowsOf(EffectsCodec.decode(entry), parent.applyState())

@@ -39,7 +39,12 @@ public enum ByteText {
         var shown = new StringBuilder();
         int previous = 0;
         int at = 0;
-        while (at < bytes.size()) {
+        while (at < Math.min(bytes.size(), maxBytes)) {
+            if (isPlain(bytes.byteAt(at))) {
+                previous = bytes.byteAt(at++);
+                shown.append((char) previous);
+                continue;
+            }
             ByteString unit = characterOrByte(bytes, at);
             at += unit.size();
             if (at > maxBytes) {
@@ -51,6 +56,11 @@ public enum ByteText {
             previous = isReadable ? character.codePointAt(0) : 0;
         }
         return shown.toString();
+    }
+
+    /** Whether a byte is a character that every notation keeps. Requests format their keys, so these allocate nothing. */
+    private static boolean isPlain(byte unit) {
+        return unit >= ' ' && unit <= '~' && unit != '\\' && unit != '\'' && unit != '"';
     }
 
     /** Returns the UTF-8 character that begins at an index, or the single byte there if none does. */

@@ -46,16 +46,17 @@ class LargeValuesTest extends SingleNodeFixture {
         }
     }
 
+    /** They are too large to be packed into the rows of their keys, which are all read. */
     @Test
     void theSizeOfManyCollectionsWithATagIsEstimatedFromTheFirstOnes() {
         var sharded = createTable("t", 2);
         String fill = "for i = 1000, 1299 do redis.call('hset', i .. '{tag}', 'f', ARGV[1]) end";
-        sharded.execute("EVAL", fill, "1", "{tag}", text(1_000)).await();
+        sharded.execute("EVAL", fill, "1", "{tag}", text(2_000)).await();
 
         var count = sharded.count(KeyRange.ofTag("tag")).await();
 
         assertThat(count.keys()).isEqualTo(300);
-        assertThat(count.bytes()).isBetween(300_000L, 310_000L);
+        assertThat(count.bytes()).isBetween(600_000L, 610_000L);
         assertThat(count.exact()).isFalse();
     }
 

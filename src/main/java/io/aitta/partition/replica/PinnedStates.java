@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import com.google.common.collect.HashBasedTable;
+import com.google.common.collect.Maps;
 import com.google.common.collect.Table;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
@@ -149,10 +150,10 @@ public final class PinnedStates {
 
     public synchronized void releaseExpired(long nowNanos) {
         declined.values().removeIf(untilNanos -> untilNanos - nowNanos <= 0);
-        kept.cellSet().stream()
-                .filter(cell -> cell.getValue().untilNanos - nowNanos <= 0)
-                .toList()
-                .forEach(cell -> release(cell.getRowKey(), cell.getColumnKey()));
+        for (var partition : List.copyOf(kept.rowKeySet())) {
+            var expired = Maps.filterValues(kept.row(partition), pin -> pin.untilNanos - nowNanos <= 0);
+            List.copyOf(expired.keySet()).forEach(name -> release(partition, name));
+        }
     }
 
     public synchronized int size() {

@@ -33,7 +33,6 @@ import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -61,7 +60,7 @@ final class ShellLeases {
 
     private final ShellWorld world;
     private final List<Lease> leases = new ArrayList<>();
-    private final Map<ShellProcess, LeaseReaper> reapers = new IdentityHashMap<>();
+    private final IdentityHashMap<ShellProcess, LeaseReaper> reapers = new IdentityHashMap<>();
 
     private boolean takesLeases = true;
     private boolean isStopped;

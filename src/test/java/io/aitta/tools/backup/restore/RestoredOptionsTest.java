@@ -28,6 +28,7 @@ class RestoredOptionsTest extends BackupFixture {
             .setKeyspaceEvents("Ex")
             .setRedisMode(RedisMode.REDIS_MODE_STANDALONE)
             .setPipelineOrder(PipelineOrder.PIPELINE_ORDER_PARTITION)
+            .setPreviousValues(true)
             .build();
 
     @TempDir
@@ -68,6 +69,7 @@ class RestoredOptionsTest extends BackupFixture {
                         .setKeyspaceEvents("")
                         .setRedisMode(RedisMode.REDIS_MODE_STANDALONE)
                         .setOrderedIndex(false)
+                        .setPreviousValues(false)
                         .build());
         assertThat(warnings)
                 .first()

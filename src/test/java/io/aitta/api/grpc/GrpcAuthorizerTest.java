@@ -88,6 +88,7 @@ class GrpcAuthorizerTest {
             "Kv/ScanPage",
             "Kv/Count",
             "Kv/Watch",
+            "Kv/TakeSnapshot",
             "Admin/GetInfo",
             "Admin/DescribeTable",
             "Admin/ListPartitions",
@@ -110,6 +111,9 @@ class GrpcAuthorizerTest {
             "Loads/DigestRows",
             "Loads/FinishLoad",
             "Loads/CancelLoad");
+
+    /** Any grant for the table suffices. The call reads nothing, and needs the snapshot's secret name. */
+    private static final String CLOSE_SNAPSHOT = "Kv/CloseSnapshot";
 
     private static final String PIPELINE = "Kv/Pipeline";
 
@@ -264,6 +268,7 @@ class GrpcAuthorizerTest {
             boolean allowed = FOR_READERS_OF_THE_TABLE.contains(name)
                     || FOR_EVERY_TOKEN.contains(name)
                     || FOR_EVERYONE.contains(name)
+                    || name.equals(CLOSE_SNAPSHOT)
                     || name.equals(PIPELINE);
             assertThat(respond(method, READER))
                     .as(name)

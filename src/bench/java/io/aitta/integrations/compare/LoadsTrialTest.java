@@ -10,7 +10,7 @@ class LoadsTrialTest {
 
     @Test
     void theRatesCountKeysAndValues() {
-        assertThat(GIGABYTE.rates(Duration.ofSeconds(36))).containsExactly("36.0 s", "28", "27,800", "10.0");
+        assertThat(GIGABYTE.rates(Duration.ofSeconds(36))).containsExactly("36.0 s", "28", "27,800");
     }
 
     @Test

@@ -35,9 +35,9 @@ final class NextRelease {
                     REGISTRY.since(Feature.NEXT).add("%s", 2, GROW, Keys.ONE,
                             call -> keys -> named("incr").runNested(named("incr").with(call.from(1)), call.table(), keys));
                     """.formatted(COMMAND)),
-            new Edit("kv/GrpcWrite", "checks.key(key.apply(request), \"key\");", """
+            new Edit("kv/KeyWrites", "checks.lease(request.getLease(), \"lease\");", """
                     $0
-                    if (key.apply(request).toStringUtf8().equals("%s")) checks.feature(Feature.NEXT, "key");
+                    if (request.getKey().toStringUtf8().equals("%s")) checks.feature(io.aitta.common.Feature.NEXT, "key");
                     """.formatted(GATED_NAME)),
             new Edit("topology/rules/NodeRules", "Validation.checkZone(set.getZone());", """
                     $0

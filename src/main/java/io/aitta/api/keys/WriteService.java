@@ -38,9 +38,8 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         write.check(request, new Checks(validator, table, call));
         var keys = write.keys(request);
         var operation = write.operation(request).setTable(validator.settings(table));
-        // Most writes that attach a key need the coordinator. The others go there too, because a stream whose writes
-        // alternate
-        // between the coordinator and a partition waits at each change. The lease's own key is the last one.
+        // Most writes that attach a key need the coordinator. The others go there too, because a stream waits
+        // whenever its writes change between the coordinator and a partition. The lease's own key is the last one.
         boolean attachesKey = keys.size() > 1 && LeaseKeys.contains(keys.getLast());
         var slots = attachesKey || Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
         if (!Operations.onlyReads(operation)) {

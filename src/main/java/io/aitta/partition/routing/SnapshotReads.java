@@ -49,8 +49,7 @@ record SnapshotReads(ReplicaChooser chooser, Sender sender) {
             return CompletableFuture.completedFuture(chooser.noRoute(partition));
         }
         // A node that has just restarted has no pin, and has not heard from the others yet. So a minority cannot tell
-        // that the
-        // snapshot is gone.
+        // that the snapshot is gone.
         boolean isMajority = 2 * nodes.size() > holders.size();
         return ask(nodes, node -> sender.send(partition, pinned, node, deadlineNanos))
                 .thenApply(reply -> lacksPin(reply) && !isMajority ? unreachable(partition) : reply);

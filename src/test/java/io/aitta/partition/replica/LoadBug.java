@@ -103,8 +103,14 @@ enum LoadBug {
 
     ReplicaStore around(ReplicaStore real) {
         return this == MERGE_SKIPS_ELEMENTS
-                ? replace(ReplicaStore.class, real, "view", none -> withoutElements(real.view()))
+                ? replace(ReplicaStore.class, real, "pin", none -> withoutElements(real.pin()))
                 : real;
+    }
+
+    private static ReplicaStore.PinnedState withoutElements(ReplicaStore.PinnedState real) {
+        var type = ReplicaStore.PinnedState.class;
+        var viewing = replace(type, real, "view", arguments -> withoutElements(real.view((Boolean) arguments[0])));
+        return replace(type, viewing, "retain", none -> withoutElements(real.retain()));
     }
 
     private static ReplicaStore.View withoutElements(ReplicaStore.View real) {

@@ -583,7 +583,7 @@ class LayersTest {
         }
         var known = new HashSet<String>();
         var maps = new ArrayList<>(List.of(Path.of("ARCHITECTURE.md")));
-        for (String page : List.of("decisions", "threads", "transaction-protocol", "subsystems")) {
+        for (String page : List.of("threads", "transaction-protocol")) {
             maps.add(Path.of("docs", "internals", page + ".md"));
         }
         for (Path source : sources) {

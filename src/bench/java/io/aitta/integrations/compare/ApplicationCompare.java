@@ -48,9 +48,6 @@ final class ApplicationCompare implements Callable<Integer> {
                     "Measure only some of redis-1, kvrocks-1 and aitta-1, and keep the saved results of the others.")
     private Set<Contender> systems = EnumSet.copyOf(ApplicationReport.SYSTEMS);
 
-    @Option(names = "--update-docs", description = "Also put the results into docs/.")
-    private boolean updatesDocs;
-
     @Option(
             names = "--duration",
             paramLabel = "TIME",
@@ -198,20 +195,8 @@ final class ApplicationCompare implements Callable<Integer> {
             }
         }
         var report = new ApplicationReport(measurements);
-        Path chart = Compare.HOME.resolve(Compare.CHART);
-        String extended = Chart.withApplications(Files.readString(chart), report);
         Files.copy(Files.writeString(output.resolve("applications.md"), report.markdown()), System.out);
-        Files.writeString(output.resolve("applications.svg"), extended);
-        System.err.println("\nwrote applications.md and applications.svg to " + output);
-        if (updatesDocs && measurements.size() < ApplicationReport.SYSTEMS.size()) {
-            System.err.println("docs/ was not updated, because a system has no result; measure it again with --only");
-        } else if (updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/reference/performance.md");
-            Files.writeString(page, Report.inserted("applications", report.markdown(), Files.readString(page)));
-            Files.writeString(chart, extended);
-            System.err.println(
-                    "updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
-        }
+        System.err.println("\nwrote applications.md to " + output);
         return report;
     }
 

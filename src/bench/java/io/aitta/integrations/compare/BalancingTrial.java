@@ -97,7 +97,7 @@ final class BalancingTrial implements Callable<Integer> {
         String conditions = Report.format(
                 "Balancing gave %.2f times the throughput. Each node had %d %% of a core, and %d %% of the requests were writes.",
                 gain, quota, PERCENT_WRITES);
-        options.publish("balancing", "reference/performance.md", conditions, table, false);
+        options.report("balancing", conditions, table);
         return failed.sum() == 0 ? 0 : 1;
     }
 

@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -36,7 +35,7 @@ record BullJobs(int port) {
 
     /** Kvrocks up to 2.15 rejects the approximate trimming that BullMQ uses for its events (apache/kvrocks#3402). */
     boolean isSupported() {
-        try (var server = new Jedis(NodePlan.HOST, port, (int) Trial.TIMEOUT.toMillis())) {
+        try (var server = Servers.jedis(port, Trial.TIMEOUT)) {
             server.sendCommand(Protocol.Command.XADD, "probe", "MAXLEN", "~", "1", "*", "field", "value");
             return true;
         } catch (JedisDataException rejected) {

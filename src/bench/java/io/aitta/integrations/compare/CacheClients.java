@@ -4,7 +4,6 @@ import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.common.SlotMap;
-import io.aitta.tools.cli.node.NodePlan;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -16,7 +15,6 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
-import redis.clients.jedis.Jedis;
 
 /** The Redis clients of a cache, whose table has its primaries on different nodes. Thread-safe. */
 final class CacheClients implements Closeable {
@@ -76,8 +74,7 @@ final class CacheClients implements Closeable {
 
     private List<RedisStore> askSentinel() {
         int partitions = slots.ranges().size();
-        try (var sentinel =
-                new Jedis(NodePlan.HOST, cluster.servers.port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
+        try (var sentinel = Servers.jedis(cluster.servers.port(0, "redis"), Trial.TIMEOUT)) {
             return IntStream.range(0, partitions)
                     .mapToObj(partition -> partitions == 1 ? table : table + "." + partition)
                     .map(name -> Integer.valueOf(

@@ -108,7 +108,7 @@ final class CacheCompare implements Callable<Integer> {
             // Each node gets half as much of the machine, so it needs twice as long to become warm.
             onSix = measure(cluster, 6, options.warmUp.multipliedBy(2), LOADS);
         }
-        options.publish("cache", "reference/performance.md", conditions(), table(unsplit, onThree, onSix), true);
+        options.report("cache", conditions(), table(unsplit, onThree, onSix));
         return 0;
     }
 

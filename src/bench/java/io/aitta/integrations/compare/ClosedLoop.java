@@ -1,7 +1,6 @@
 package io.aitta.integrations.compare;
 
 import io.aitta.integrations.compare.Measurement.Result;
-import io.aitta.tools.cli.node.NodePlan;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.concurrent.Callable;
@@ -15,7 +14,7 @@ import redis.clients.jedis.Jedis;
 record ClosedLoop(int port, int connections) {
 
     static Jedis connect(int port) {
-        return new Jedis(NodePlan.HOST, port, (int) Trial.TIMEOUT.toMillis());
+        return Servers.jedis(port, Trial.TIMEOUT);
     }
 
     /** @throws IllegalStateException if a request throws */

@@ -7,7 +7,6 @@ import io.aitta.integrations.compare.CollectionsReport.Measured;
 import io.aitta.integrations.compare.CollectionsReport.Rejected;
 import io.aitta.integrations.compare.CollectionsReport.Took;
 import io.aitta.tools.cli.command.Numbers;
-import io.aitta.tools.cli.node.NodePlan;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -64,7 +63,7 @@ final class CollectionsCompare implements Callable<Integer> {
                 "A cell has the median latency in µs with %s elements. A ratio is for the largest size; above 1, Aitta is faster.",
                 sizes.stream().map(size -> Report.format("%,d", size)).collect(Collectors.joining(" / ")));
         String table = new CollectionsReport(measureAitta(), others).markdown();
-        options.publish("collections", "reference/performance.md", conditions, table, true);
+        options.report("collections", conditions, table);
         return 0;
     }
 
@@ -96,7 +95,7 @@ final class CollectionsCompare implements Callable<Integer> {
 
     private Map<CollectionCommand, List<Cost>> measure(String name, Servers servers, int port, Duration warmUp) {
         var costs = new LinkedHashMap<CollectionCommand, List<Cost>>();
-        try (var redis = new Jedis(NodePlan.HOST, port, (int) TIMEOUT.toMillis())) {
+        try (var redis = Servers.jedis(port, TIMEOUT)) {
             System.err.println(name + ": warming up ...");
             warmUp(redis, Instant.now().plus(warmUp));
             for (int size : sizes) {

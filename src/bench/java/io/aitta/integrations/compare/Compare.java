@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The program behind {@code tools/compare}: a {@link Trial} of each {@link Contender}, and then a {@link Report}. */
@@ -55,7 +56,6 @@ import picocli.CommandLine.Option;
         })
 public final class Compare implements Callable<Integer> {
     static final Path HOME = Path.of(System.getProperty("compare.home", "")).toAbsolutePath();
-    static final String CHART = "docs/images/benchmark.svg";
 
     @Option(
             names = "--only",
@@ -67,8 +67,8 @@ public final class Compare implements Callable<Integer> {
     @Option(names = "--resume", description = "Skip the systems that have a saved result.")
     private boolean resumes;
 
-    @Option(names = "--update-docs", description = "Also replace the chart and the tables in docs/.")
-    private boolean updatesDocs;
+    @Mixin
+    private DocsOption docs;
 
     @Option(
             names = "--warm-up",
@@ -97,8 +97,7 @@ public final class Compare implements Callable<Integer> {
     @Option(
             names = "--output",
             paramLabel = "DIR",
-            description = "For benchmark.md, benchmark.svg, and each system's result and output "
-                    + "(default: target/compare).")
+            description = "For benchmark.md, and each system's result and output " + "(default: target/compare).")
     private Path output = HOME.resolve("target/compare");
 
     @Option(
@@ -194,18 +193,9 @@ public final class Compare implements Callable<Integer> {
             }
         }
         var report = new Report(measurements);
-        String chart = Chart.svg(report);
         Files.copy(Files.writeString(output.resolve("benchmark.md"), report.markdown()), System.out);
-        Files.writeString(output.resolve("benchmark.svg"), chart);
-        System.err.println("\nwrote benchmark.md and benchmark.svg to " + output);
-        if (updatesDocs) {
-            Path page = HOME.resolve("docs/reference/performance.md");
-            Files.writeString(page, report.insertedInto(Files.readString(page)));
-            Path published = HOME.resolve(CHART);
-            Files.writeString(published, Chart.withPartsOf(chart, Files.readString(published)));
-            System.err.println(
-                    "updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
-        }
+        System.err.println("\nwrote benchmark.md to " + output);
+        docs.update("compare", report.forDocs(), measurements.keySet().containsAll(Report.IN_DOCS));
     }
 
     private Path resultOf(Contender contender) {

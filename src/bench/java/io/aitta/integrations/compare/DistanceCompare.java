@@ -62,13 +62,11 @@ final class DistanceCompare implements Callable<Integer> {
                         WRITERS + " writers",
                         "200 writes a second",
                         "1,000 writes a second"));
-        boolean isComplete = false;
         try (var wan = new Wan(NODES.size(), link)) {
             measureAitta(wan);
             measureEtcd(wan);
-            isComplete = true;
         } finally {
-            options.publish("distance", "reference/tuning.md", "Three voters with " + link + ".", table, isComplete);
+            options.report("distance", "Three voters with " + link + ".", table);
         }
         return 0;
     }

@@ -159,20 +159,8 @@ final class LargeCompare implements Callable<Integer> {
             }
         }
         var report = new LargeReport(measurements);
-        Path chart = Compare.HOME.resolve(Compare.CHART);
-        String extended = Chart.withLargeData(Files.readString(chart), report);
         Files.copy(Files.writeString(options.output.resolve("large.md"), report.markdown()), System.out);
-        Files.writeString(options.output.resolve("large.svg"), extended);
-        System.err.println("\nwrote large.md and large.svg to " + options.output);
-        if (options.updatesDocs && measurements.size() < SYSTEMS.size()) {
-            System.err.println("docs/ was not updated, because a system has no result; run this again with --resume");
-        } else if (options.updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/reference/performance.md");
-            Files.writeString(page, Report.inserted("large", report.markdown(), Files.readString(page)));
-            Files.writeString(chart, extended);
-            System.err.println(
-                    "updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
-        }
+        System.err.println("\nwrote large.md to " + options.output);
         return report;
     }
 

@@ -17,9 +17,6 @@ final class LargeOptions {
                     + "100, loading takes several times as long (default: ${DEFAULT-VALUE}).")
     private int randomPercent;
 
-    @Option(names = "--update-docs", description = "Also put the results into docs/.")
-    boolean updatesDocs;
-
     @Option(
             names = "--output",
             paramLabel = "DIR",

@@ -17,8 +17,8 @@ record LargeReport(Map<Contender, LargeMeasurement> measurements) {
     /** In the order of the columns and the bars. */
     static final List<Contender> SYSTEMS = List.of(Contender.AITTA_1, Contender.KVROCKS_1);
 
-    /** What a reader must know about the run, in short lines, which the chart shows too. */
-    List<String> notes() {
+    /** What a reader must know about the run. */
+    private List<String> notes() {
         var notes = measurements.values().stream()
                 .flatMap(measured -> measured.conditions().stream())
                 .distinct()

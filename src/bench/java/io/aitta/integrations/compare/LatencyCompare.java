@@ -48,9 +48,8 @@ final class LatencyCompare implements Callable<Integer> {
 
     @Option(
             names = "--slow-disk",
-            description =
-                    "Simulate a slower disk: add 1 ms to every fsync of every server. This has its own table in docs/, "
-                            + "omits etcd, and needs the C compiler cc. A system fails if the delay has not affected it.")
+            description = "Simulate a slower disk: add 1 ms to every fsync of every server. This "
+                    + "omits etcd, and needs the C compiler cc. A system fails if the delay has not affected it.")
     private boolean isDiskSlow;
 
     @Option(
@@ -90,6 +89,9 @@ final class LatencyCompare implements Callable<Integer> {
     @Mixin
     private WanOptions options;
 
+    @Mixin
+    private DocsOption docs;
+
     /** A running system that has all its keys. */
     private record Loaded(String name, String settings, int keys, OpenLoop.Target target) {}
 
@@ -105,6 +107,9 @@ final class LatencyCompare implements Callable<Integer> {
         Numbers.checkWithin("--low-rate", lowRate, 1, MAX_RATE);
         if (!LatencySystem.all(isDiskSlow).containsAll(systems)) {
             throw CommandException.badInput("--slow-disk cannot delay the fsyncs of etcd; remove it from --only");
+        }
+        if (isDiskSlow && docs.isSet) {
+            throw CommandException.badInput("the docs have no table for --slow-disk; remove --update-docs");
         }
     }
 
@@ -297,19 +302,8 @@ final class LatencyCompare implements Callable<Integer> {
         Files.copy(Files.writeString(options.output.resolve(fileName() + ".md"), report.markdown()), System.out);
         Files.writeString(options.output.resolve(fileName() + ".svg"), chart);
         System.err.printf("%nwrote %s.md and %<s.svg to %s%n", fileName(), options.output);
-        if (!options.updatesDocs) {
-            return;
-        }
-        Path page = Compare.HOME.resolve("docs/reference/performance.md");
-        if (!hasSucceeded) {
-            System.err.println("docs/ was not updated, because a system has failed; measure it again with --only");
-        } else if (isDiskSlow) {
-            Files.writeString(page, Report.inserted("latency --slow-disk", report.markdown(), Files.readString(page)));
-        } else {
-            String markdown =
-                    "![Latency, CPU time and memory at a steady rate](../images/latency.svg)\n\n" + report.markdown();
-            Files.writeString(page, Report.inserted("latency", markdown, Files.readString(page)));
-            Files.writeString(page.resolveSibling("../images/latency.svg"), chart);
+        if (docs.update("compare latency", report.markdown(), hasSucceeded)) {
+            Files.writeString(DocsOption.PAGE.resolveSibling("../images/latency.svg"), chart);
         }
     }
 

@@ -50,10 +50,15 @@ record LatencyReport(Map<LatencySystem, LatencyMeasurement> measurements, boolea
         Report.addList(
                 notes,
                 "Failed or not run: ",
-                LatencySystem.all(isDiskSlow).stream().filter(system -> !measurements.containsKey(system)));
+                LatencySystem.all(isDiskSlow).stream()
+                        .filter(system -> !measurements.containsKey(system) && hasTableFor(system)));
         notes.add(
                 "CPU time and memory (PSS) are those of all nodes. Writes are fsynced: with three nodes on two, but in Kvrocks on one.");
         return notes;
+    }
+
+    private boolean hasTableFor(LatencySystem system) {
+        return measurements.keySet().stream().anyMatch(measured -> measured.contender.nodes == system.contender.nodes);
     }
 
     String markdown() {

@@ -4,19 +4,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.integrations.compare.LatencyMeasurement.AtRate;
+import java.io.StringReader;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import javax.xml.xpath.XPathFactory;
 import org.junit.jupiter.api.Test;
+import org.xml.sax.InputSource;
 
 class LatencyReportTest {
     private static final Map<LatencySystem, LatencyMeasurement> MEASURED = new EnumMap<>(Map.of(
-            LatencySystem.REDIS_EVERYSEC_1, measured("Redis 8 (everysec)"),
-            LatencySystem.REDIS_1, measured("Redis 8"),
-            LatencySystem.AITTA_1, measured("Aitta 1")));
+            LatencySystem.REDIS_EVERYSEC_1, measured("Redis 8 (everysec)", 1),
+            LatencySystem.REDIS_1, measured("Redis 8", 1),
+            LatencySystem.AITTA_1, measured("Aitta 1", 1)));
 
-    private static LatencyMeasurement measured(String name) {
-        var millis = new Percentiles(1, 2, 3, 4);
+    private static LatencyMeasurement measured(String name, double p50) {
+        var millis = new Percentiles(p50, 5, 6, 7);
         var result = new AtRate(2_000, millis, millis, millis, List.of(3.0), 100, 1_000_000);
         return new LatencyMeasurement(name, "defaults", List.of("2 cores"), 1_000, List.of(result));
     }
@@ -25,10 +28,10 @@ class LatencyReportTest {
     void theSlowDiskIsMarkedAsSimulatedAndDoesNotMissEtcd() {
         assertThat(new LatencyReport(MEASURED, true).markdown())
                 .startsWith("**Simulated disk: 1 ms is added to every fsync")
-                .contains("Failed or not run: kvrocks-1, redis-3, redis-everysec-3, kvrocks-3, aitta-3.");
+                .contains("Failed or not run: kvrocks-1.");
         assertThat(new LatencyReport(MEASURED, false).markdown())
                 .doesNotContain("Simulated")
-                .contains("Failed or not run: kvrocks-1, etcd-1,");
+                .contains("Failed or not run: kvrocks-1, etcd-1.");
     }
 
     @Test
@@ -37,6 +40,16 @@ class LatencyReportTest {
         assertThat(report.markdown())
                 .containsSubsequence("can lose", "| Aitta 1 |", "| Redis 8 |", "| Redis 8 (everysec) |");
         assertThat(Chart.svg(report)).contains(">Redis 8<").doesNotContain(">Redis 8 (everysec)<");
+    }
+
+    @Test
+    void theChartIsXmlWhoseBarsShareALinearScale() throws Exception {
+        var report = new LatencyReport(
+                Map.of(LatencySystem.AITTA_3, measured("A & <B>", 4), LatencySystem.ETCD_3, measured("etcd", 2)),
+                false);
+        var chart = new InputSource(new StringReader(Chart.svg(report)));
+        String ratio = "(//*[@class='aitta'])[1]/@width div (//*[@class='etcd'])[1]/@width";
+        assertThat(XPathFactory.newInstance().newXPath().evaluate(ratio, chart)).isEqualTo("2");
     }
 
     @Test

@@ -91,14 +91,12 @@ final class LoadsTrial implements Callable<Integer> {
                 Deployment.nameOfAitta(options.launcher),
                 Deployment.settingsOfAitta(javaOptions),
                 Deployment.version("redis-server"));
-        boolean isComplete = false;
         try {
             measure(new Data(smallKeys, 100), javaOptions);
             table.append('\n');
             measure(new Data(largeKeys, 1_000), javaOptions);
-            isComplete = true;
         } finally {
-            options.publish("loads", "reference/performance.md", conditions, table, isComplete);
+            options.report("loads", conditions, table);
         }
         return 0;
     }
@@ -198,6 +196,6 @@ final class LoadsTrial implements Callable<Integer> {
     }
 
     private static Jedis connect(int port) {
-        return new Jedis(NodePlan.HOST, port, (int) STEP_TIMEOUT.toMillis());
+        return Servers.jedis(port, STEP_TIMEOUT);
     }
 }

@@ -252,7 +252,7 @@ final class RecoveryCluster implements AutoCloseable {
     /** Checks the newest of the first {@code keys} keys, and a random sample of the others, in each node's own replica. */
     void checkReplicas(Dataset dataset, String table, long keys) {
         for (int node : running()) {
-            try (var redis = new Jedis(HOST, servers.port(node, "redis"), (int) Trial.TIMEOUT.toMillis())) {
+            try (var redis = Servers.jedis(servers.port(node, "redis"), Trial.TIMEOUT)) {
                 redis.sendCommand(Protocol.Command.SELECT, table);
                 redis.readonly();
                 byte[] newest = dataset.key(keys - 1).toByteArray();

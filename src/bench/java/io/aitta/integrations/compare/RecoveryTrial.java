@@ -64,6 +64,9 @@ final class RecoveryTrial implements Callable<Integer> {
     @Mixin
     private LargeOptions options;
 
+    @Mixin
+    private DocsOption docs;
+
     private final StringBuilder table = new StringBuilder();
     private boolean hasFailed;
     private RecoveryCluster cluster;
@@ -98,12 +101,7 @@ final class RecoveryTrial implements Callable<Integer> {
         } finally {
             Files.copy(Files.writeString(options.output.resolve("recovery.md"), table), System.out);
         }
-        if (options.updatesDocs && hasFailed) {
-            System.err.println("docs/ was not updated, because a step has failed; see " + log);
-        } else if (options.updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/reference/performance.md");
-            Files.writeString(page, Report.inserted("recovery", table.toString(), Files.readString(page)));
-        }
+        docs.update("compare recovery", table.toString(), !hasFailed);
         return hasFailed ? 1 : 0;
     }
 

@@ -102,16 +102,14 @@ final class RegionsTrial implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         var link = new Wan.Link(roundTrip, roundTrip.dividedBy(10), lossPercent, megabits);
-        boolean isComplete = false;
         try (var network = new Wan(2, link);
                 var nodes = new WanCluster(network, PLACES, options.launcher, options.servers(5, "regions"))) {
             wan = network;
             cluster = nodes;
             runSteps();
-            isComplete = true;
         } finally {
             String conditions = "Three nodes and two, with " + link + ". Latencies are p50, p99 in ms.";
-            options.publish("regions", "reference/tuning.md", conditions, results, isComplete);
+            options.report("regions", conditions, results);
         }
         return 0;
     }

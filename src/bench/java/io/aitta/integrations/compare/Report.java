@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import com.google.common.collect.Maps;
 import io.aitta.integrations.compare.Measurement.Result;
 import io.aitta.integrations.compare.Scenario.Api;
 import java.math.BigDecimal;
@@ -14,8 +15,8 @@ import java.util.stream.Stream;
 
 /** The results of a comparison, as tables. A system without a measurement keeps its column, and is named as missing. */
 record Report(Map<Contender, Measurement> measurements) {
-    static final String BEGIN = "<!-- Start of what tools/compare --update-docs writes. -->\n";
-    static final String END = "<!-- End of what tools/compare --update-docs writes. -->\n";
+    /** The docs compare three nodes through the Redis protocol. Their comparison with etcd is {@link TurnsCompare}'s. */
+    static final List<Contender> IN_DOCS = List.of(Contender.REDIS_3, Contender.KVROCKS_3, Contender.AITTA_3);
 
     static final String NOTHING = "–";
 
@@ -24,7 +25,7 @@ record Report(Map<Contender, Measurement> measurements) {
     private static final Column SPLIT = new Column(
             "Aitta, " + Contender.MANY_PARTITIONS + " partitions", Contender.AITTA_3, Contender.MANY_PARTITIONS);
 
-    static final List<Section> SECTIONS = List.of(
+    private static final List<Section> SECTIONS = List.of(
             new Section(
                     "Redis protocol",
                     Scenario.of(Api.REDIS),
@@ -54,8 +55,8 @@ record Report(Map<Contender, Measurement> measurements) {
                 .map(results -> results.get(scenario));
     }
 
-    /** What a reader must know about the run, in short lines, which the chart shows too. */
-    List<String> notes() {
+    /** What a reader must know about the run. */
+    private StringBuilder introduction(List<Contender> expected) {
         var notes = new ArrayList<String>();
         measurements.values().stream()
                 .flatMap(measurement -> measurement.conditions().stream())
@@ -70,8 +71,10 @@ record Report(Map<Contender, Measurement> measurements) {
         addList(
                 notes,
                 "Failed or not run: ",
-                Stream.of(Contender.values()).filter(contender -> !measurements.containsKey(contender)));
-        return notes;
+                expected.stream().filter(contender -> !measurements.containsKey(contender)));
+        notes.add("A cell has the operations per second " + Result.LEGEND + ".");
+        notes.add("A ratio above 1 means that Aitta, with one partition, is faster.");
+        return new StringBuilder(String.join("\n", notes)).append('\n');
     }
 
     static void addList(List<String> notes, String prefix, Stream<?> items) {
@@ -82,9 +85,7 @@ record Report(Map<Contender, Measurement> measurements) {
     }
 
     String markdown() {
-        var text = new StringBuilder(String.join("\n", notes()));
-        text.append("\nA cell has the operations per second " + Result.LEGEND + ".\n");
-        text.append("A ratio above 1 means that Aitta, with one partition, is faster.\n");
+        var text = introduction(List.of(Contender.values()));
         for (Section section : SECTIONS) {
             text.append(format("\n### %s, one node\n\n", section.title));
             table(text, section.scenarios, section.oneNode);
@@ -96,24 +97,17 @@ record Report(Map<Contender, Measurement> measurements) {
         return text.toString();
     }
 
-    /** Replaces what is between {@link #BEGIN} and {@link #END}. */
-    String insertedInto(String page) {
-        return inserted(BEGIN, END, markdown(), page);
-    }
-
-    /** Replaces the part of a page that belongs to a subcommand. */
-    static String inserted(String subcommand, String markdown, String page) {
-        String command = "compare " + subcommand;
-        return inserted(BEGIN.replace("compare", command), END.replace("compare", command), markdown, page);
-    }
-
-    private static String inserted(String firstLine, String lastLine, String markdown, String page) {
-        int begin = page.indexOf(firstLine);
-        int end = page.indexOf(lastLine);
-        if (begin < 0 || end < begin) {
-            throw new IllegalStateException("the page must have these two lines:\n" + firstLine + lastLine);
-        }
-        return page.substring(0, begin) + firstLine + "\n" + markdown + "\n" + page.substring(end);
+    String forDocs() {
+        var shown = new Report(Maps.filterKeys(measurements, IN_DOCS::contains));
+        var text = shown.introduction(IN_DOCS).append('\n');
+        table(text, SECTIONS.getFirst().scenarios, SECTIONS.getFirst().threeNodes);
+        text.append('\n');
+        shown.measurements
+                .values()
+                .forEach(measured -> text.append(format(
+                        "- %s: %s; %.0f s of warm-up.\n",
+                        measured.name(), measured.settings(), measured.warmUpSeconds())));
+        return text.toString();
     }
 
     private void table(StringBuilder text, List<Scenario> scenarios, List<Column> columns) {

@@ -5,17 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Maps;
 import io.aitta.integrations.compare.Measurement.Result;
-import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
-import javax.xml.xpath.XPathFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.xml.sax.InputSource;
 
 class ReportTest {
     private static final Report REPORT = new Report(new EnumMap<>(Map.of(
@@ -65,8 +62,8 @@ class ReportTest {
     }
 
     @Test
-    void theChartStatesTheMachineTheVersionsAndMissingOrColdResults() throws Exception {
-        assertThat(inChart("/*"))
+    void theReportStatesTheMachineTheVersionsAndMissingOrColdResults() {
+        assertThat(REPORT.markdown())
                 .containsOnlyOnce("2 cores <A & B>")
                 .contains(
                         "Redis 8, Kvrocks 2, etcd 3, Aitta 0.1.",
@@ -75,24 +72,21 @@ class ReportTest {
     }
 
     @Test
-    void theBarsOfARowShareALinearScale() throws Exception {
-        // The first rectangle of each color is in the legend.
-        assertThat(inChart("//*[@class='redis'][2]/@width div //*[@class='aitta'][2]/@width"))
-                .isEqualTo("4");
-        assertThat(inChart("//*[@class='redis'][2]/@width div //*[@class='redis'][3]/@width"))
-                .isEqualTo("2");
+    void theDocsGetOnlyThreeNodesWithTheRedisProtocol() {
+        assertThat(REPORT.forDocs())
+                .contains(
+                        "| SET, 64 connections | – | – | 40,000 (0.4, 3.0) |", "Failed or not run: kvrocks-3, aitta-3.")
+                .doesNotContain("etcd", "80,000");
     }
 
     @Test
-    void onlyTheMarkedPartOfThePageIsReplaced() throws Exception {
-        String page = Files.readString(Path.of("docs/reference/performance.md"));
-        String updated = REPORT.insertedInto(page);
-        assertThat(updated)
-                .startsWith(page.substring(0, page.indexOf(Report.BEGIN)))
-                .containsOnlyOnce(REPORT.markdown())
-                .endsWith(page.substring(page.indexOf(Report.END)))
-                .isEqualTo(REPORT.insertedInto(updated));
-        assertThatThrownBy(() -> REPORT.insertedInto("# Performance\n")).hasMessageContaining(Report.BEGIN);
+    void onlyTheMarkedPartOfThePageIsReplaced() {
+        String start = "Before\n<!-- Start of what tools/compare --update-docs writes. -->\n";
+        String end = "<!-- End of what tools/compare --update-docs writes. -->\nAfter\n";
+        assertThat(DocsOption.inserted("compare", "new\n", start + "old\n" + end))
+                .isEqualTo(start + "\nnew\n\n" + end);
+        assertThatThrownBy(() -> DocsOption.inserted("compare turns", "new\n", start + end))
+                .hasMessageContaining("Start of what tools/compare turns --update-docs");
     }
 
     @Test
@@ -100,23 +94,6 @@ class ReportTest {
         Measurement measurement = REPORT.measurements().get(Contender.AITTA_1);
         measurement.write(directory.resolve("aitta-1.json"));
         assertThat(Measurement.read(directory.resolve("aitta-1.json"))).isEqualTo(measurement);
-    }
-
-    @Test
-    void theSectionOnLargeDataAndTheOtherRowsAreReplacedIndependently() throws Exception {
-        String chart = Chart.svg(REPORT);
-        String extended = Chart.withLargeData(chart, large(30_000, true));
-        assertThat(extended.lines().filter(line -> line.contains("'")))
-                .containsAll(chart.lines().filter(line -> line.contains("'")).toList());
-        assertThat(in(extended, "//*[@id='large']/*[@class='aitta'][3]/@width")).isEqualTo("220");
-        assertThat(in(extended, "//*[@id='large']/*[@class='kvrocks'][3]/@width"))
-                .isEqualTo("110");
-        assertThat(in(extended, "/*/@height - //*[@id='large']/@data-height")).isEqualTo(inChart("/*/@height"));
-        assertThat(in(extended, "/*/@height - //*[@class='panel']/@height")).isEqualTo("1");
-
-        String earlier = Chart.withLargeData(chart, large(1_000, false));
-        assertThat(Chart.withLargeData(earlier, large(30_000, true))).isEqualTo(extended);
-        assertThat(Chart.withPartsOf(chart, extended)).isEqualTo(extended);
     }
 
     @Test
@@ -134,23 +111,11 @@ class ReportTest {
 
     @Test
     void theDocsHaveAPlaceForTheResultsOfEachSubcommand() throws Exception {
-        String page = Files.readString(Path.of("docs/reference/performance.md"));
-        for (String subcommand : List.of("large", "applications", "recovery", "restarts")) {
-            assertThat(Report.inserted(subcommand, "| new |", page)).containsOnlyOnce("| new |");
+        String page = Files.readString(DocsOption.PAGE);
+        for (String subcommand : List.of("", " turns", " latency", " recovery", " restarts")) {
+            assertThat(DocsOption.inserted("compare" + subcommand, "| new |", page))
+                    .containsOnlyOnce("| new |");
         }
-    }
-
-    @Test
-    void theApplicationsComeBeforeLargeDataInTheChartWhicheverIsMeasuredFirst() throws Exception {
-        String chart = Chart.svg(REPORT);
-        String both = Chart.withApplications(Chart.withLargeData(chart, large(30_000, true)), applications());
-        assertThat(Chart.withLargeData(Chart.withApplications(chart, applications()), large(30_000, true)))
-                .isEqualTo(both);
-        assertThat(Chart.withPartsOf(chart, both)).isEqualTo(both);
-        assertThat(both).containsSubsequence("id='applications'", "id='large'");
-        assertThat(in(both, "/*/@height - sum(//@data-height)")).isEqualTo(inChart("/*/@height"));
-        assertThat(in(both, "//*[@id='applications']/*[@class='aitta'][1]/@width"))
-                .isEqualTo("110");
     }
 
     @Test
@@ -163,14 +128,11 @@ class ReportTest {
     }
 
     @Test
-    void theApplicationsOfASystemThatCannotRunBullMqHaveOnlyTheSessions() throws Exception {
+    void theApplicationsOfASystemThatCannotRunBullMqHaveOnlyTheSessions() {
         var sessions = Map.of(ApplicationMeasurement.Application.SESSIONS, new Result(500, 400, 3_000));
         var report = new ApplicationReport(Map.of(
                 Contender.KVROCKS_1, new ApplicationMeasurement("Kvrocks", "synced", List.of(), 30, true, sessions)));
         assertThat(report.markdown()).contains("approximate trimming: Kvrocks.", "| BullMQ jobs | – | – | – | – | – |");
-        String chart = Chart.withApplications(Chart.svg(REPORT), report);
-        assertThat(in(chart, "count(//*[@id='applications']/*[@class='kvrocks'])"))
-                .isEqualTo("2");
     }
 
     private static ApplicationReport applications() {
@@ -197,13 +159,5 @@ class ReportTest {
         var diskBytes = Maps.toMap(loads, load -> 4_096L);
         return new LargeMeasurement(
                 name, "synced", List.of("2 cores"), 1 << 30, complete, 10, 2, true, 1 << 29, 0, results, diskBytes);
-    }
-
-    private static String inChart(String path) throws Exception {
-        return in(Chart.svg(REPORT), path);
-    }
-
-    private static String in(String chart, String path) throws Exception {
-        return XPathFactory.newInstance().newXPath().evaluate(path, new InputSource(new StringReader(chart)));
     }
 }

@@ -21,6 +21,7 @@ import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisSentinelClient;
@@ -66,8 +67,8 @@ final class RestartsTrial implements Callable<Integer> {
                     + "(default: ${DEFAULT-VALUE}).")
     private Duration idle;
 
-    @Option(names = "--update-docs", description = "Also put the results into docs/.")
-    private boolean updatesDocs;
+    @Mixin
+    private DocsOption docs;
 
     @Option(
             names = "--output",
@@ -112,10 +113,7 @@ final class RestartsTrial implements Callable<Integer> {
         } finally {
             Files.copy(Files.writeString(output.resolve("restarts.md"), table), System.out);
         }
-        if (updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/reference/performance.md");
-            Files.writeString(page, Report.inserted("restarts", table.toString(), Files.readString(page)));
-        }
+        docs.update("compare restarts", table.toString(), true);
         return errors > 0 ? 1 : 0;
     }
 

@@ -7,7 +7,6 @@ import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.tools.cli.command.Numbers;
-import io.aitta.tools.cli.node.NodePlan;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -105,7 +104,7 @@ final class RoutineTrial implements Callable<Integer> {
         String conditions = Report.format(
                 "Three nodes (%s), one partition, %,d keys of %d bytes. %,d requests a second, half of them writes. Latencies in ms.",
                 Deployment.settingsOfAitta(javaOptions), keys, Trial.VALUE_BYTES, rate);
-        options.publish("routine", "reference/performance.md", conditions, table, !hasFailed);
+        options.report("routine", conditions, table);
         return hasFailed ? 1 : 0;
     }
 
@@ -270,7 +269,7 @@ final class RoutineTrial implements Callable<Integer> {
     }
 
     private Jedis connect() {
-        return new Jedis(NodePlan.HOST, cluster.primaryRedisPort(), (int) Trial.TIMEOUT.toMillis());
+        return Servers.jedis(cluster.primaryRedisPort(), Trial.TIMEOUT);
     }
 
     private static void poll(String what, BooleanSupplier condition) {

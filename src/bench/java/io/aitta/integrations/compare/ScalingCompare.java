@@ -80,17 +80,15 @@ final class ScalingCompare implements Callable<Integer> {
                         "CPU time of the busiest node, in ms a second",
                         "of all nodes",
                         "disk space of the fullest node, in MiB"));
-        boolean isComplete = false;
         try {
             measure("1 partition on 3 nodes", 1, 3);
             measure("12 partitions on 6 nodes", 12, 6);
-            isComplete = true;
         } finally {
             String conditions = Report.format(
                     "%,d keys of 1,000 bytes with three replicas, and `%s`. %d %% of the requests are transfers, all of"
                             + " which cross partitions if there are several. The others read or write one key, half each.",
                     keys, JAVA_OPTIONS, percentTransfers);
-            options.publish("scaling", "reference/performance.md", conditions, table, isComplete);
+            options.report("scaling", conditions, table);
         }
         return 0;
     }

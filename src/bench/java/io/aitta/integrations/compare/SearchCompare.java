@@ -46,9 +46,6 @@ final class SearchCompare implements Callable<Integer> {
                     "Measure only some of aitta-1, kvrocks-1 and redis-1, and keep the saved results of the others.")
     private Set<Contender> systems = EnumSet.copyOf(SYSTEMS);
 
-    @Option(names = "--update-docs", description = "Also put the results into docs/.")
-    private boolean updatesDocs;
-
     @Option(
             names = "--documents",
             paramLabel = "N",
@@ -197,13 +194,6 @@ final class SearchCompare implements Callable<Integer> {
         String markdown = markdown(saved);
         Files.copy(Files.writeString(output.resolve("search.md"), markdown), System.out);
         System.err.println("\nwrote search.md to " + output);
-        if (updatesDocs && saved.size() < SYSTEMS.size()) {
-            System.err.println("docs/ was not updated, because a system has no result; measure it again with --only");
-        } else if (updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/reference/performance.md");
-            Files.writeString(page, Report.inserted("search", markdown, Files.readString(page)));
-            System.err.println("updated docs/reference/performance.md");
-        }
     }
 
     private String markdown(List<Saved> saved) throws IOException {

@@ -22,6 +22,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisException;
@@ -167,7 +169,7 @@ final class Servers implements AutoCloseable {
             String ready = node == 0 ? "role:master" : "master_link_status:up";
             int port = port(node);
             await(command[0] + " reports " + ready, () -> {
-                try (var server = new Jedis(HOST, port)) {
+                try (var server = jedis(port, Duration.ofSeconds(2))) {
                     return server.info("replication").contains(ready);
                 } catch (JedisException notReadyYet) {
                     return false;
@@ -255,7 +257,7 @@ final class Servers implements AutoCloseable {
 
     /** Returns the Redis port of the Aitta node that is the primary of the table's first partition. */
     int aittaRedisPort(String table) {
-        try (var node = new Jedis(HOST, port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
+        try (var node = jedis(port(0, "redis"), Trial.TIMEOUT)) {
             node.sendCommand(Protocol.Command.SELECT, table);
             var ranges = (List<?>) node.sendCommand(Protocol.Command.CLUSTER, "SLOTS");
             var primary = (List<?>) ((List<?>) ranges.get(0)).get(2);
@@ -265,7 +267,7 @@ final class Servers implements AutoCloseable {
 
     /** Returns the Redis port of the Aitta node that is the primary of the default table. */
     int aittaPrimaryRedisPort() {
-        try (var sentinel = new Jedis(HOST, port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
+        try (var sentinel = jedis(port(0, "redis"), Trial.TIMEOUT)) {
             return Integer.parseInt(
                     sentinel.sentinelGetMasterAddrByName("default").get(1));
         }
@@ -367,5 +369,14 @@ final class Servers implements AutoCloseable {
         if (Files.exists(data)) {
             LocalCluster.remove(data);
         }
+    }
+
+    static Jedis jedis(int port, Duration timeout) {
+        return new Jedis(
+                new HostAndPort(HOST, port),
+                DefaultJedisClientConfig.builder()
+                        .timeoutMillis((int) timeout.toMillis())
+                        .autoNegotiateProtocol(false)
+                        .build());
     }
 }

@@ -2,7 +2,6 @@ package io.aitta.integrations.compare;
 
 import com.google.common.base.Strings;
 import com.google.protobuf.ByteString;
-import io.aitta.tools.cli.node.NodePlan;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -15,7 +14,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.ObjIntConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -90,7 +88,7 @@ final class SteadyData {
 
     /** Sends a command for each number below {@code count}, and throws if a reply is an error. */
     static void pipelined(int port, int count, int depth, ObjIntConsumer<Pipeline> command) {
-        try (var redis = new Jedis(NodePlan.HOST, port, (int) Trial.TIMEOUT.toMillis());
+        try (var redis = Servers.jedis(port, Trial.TIMEOUT);
                 var pipeline = redis.pipelined()) {
             for (int first = 0; first < count; first += depth) {
                 IntStream.range(first, count).limit(depth).forEach(number -> command.accept(pipeline, number));

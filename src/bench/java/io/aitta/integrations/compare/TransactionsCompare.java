@@ -53,18 +53,16 @@ final class TransactionsCompare implements Callable<Integer> {
                         "random keys, " + CLIENTS + " clients",
                         "one hot key, 1 client",
                         "one hot key, " + CLIENTS + " clients"));
-        boolean isComplete = false;
         try {
             measureAitta();
             measureEtcd();
-            isComplete = true;
         } finally {
             String conditions = Report.format(
                     "Three nodes, %,d accounts. Aitta runs two increments in one transaction, with `%s`. A client of etcd"
                             + " reads both accounts, writes them if neither has changed, and otherwise tries again.",
                     Accounts.COUNT, JAVA_OPTIONS);
             notes.forEach(note -> table.append("\n- ").append(note));
-            options.publish("transactions", "reference/performance.md", conditions, table.append('\n'), isComplete);
+            options.report("transactions", conditions, table.append('\n'));
         }
         return 0;
     }

@@ -78,6 +78,9 @@ final class TurnsCompare implements Callable<Integer> {
     @Mixin
     private WanOptions options;
 
+    @Mixin
+    private DocsOption docs;
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         var rivals = new ArrayList<Rival>();
@@ -107,7 +110,7 @@ final class TurnsCompare implements Callable<Integer> {
                 ROUNDS,
                 Durations.format(options.duration),
                 TableCluster.javaOptions(Deployment.JAVA_OPTIONS));
-        options.publish("turns", "reference/performance.md", conditions, table(rivals), true);
+        docs.update("compare turns", options.report("turns", conditions, table(rivals)), true);
         return 0;
     }
 

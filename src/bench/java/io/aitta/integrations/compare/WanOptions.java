@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.aitta.tools.bench.Bench;
 import io.aitta.tools.bench.BenchPlan;
 import io.aitta.tools.bench.BenchReport;
@@ -36,9 +37,6 @@ final class WanOptions {
             paramLabel = "FILE",
             description = "The launcher of another build, to compare with (default: this one).")
     Path launcher = Compare.HOME.resolve("aitta");
-
-    @Option(names = "--update-docs", description = "Also put the results into docs/.")
-    boolean updatesDocs;
 
     @Option(
             names = "--output",
@@ -93,16 +91,13 @@ final class WanOptions {
         return Report.format("%.1f, %.1f", micros.p50() / 1e3, micros.p99() / 1e3);
     }
 
-    /** Prints and saves the results. They reach the docs only if they are complete. */
-    void publish(String subcommand, String pageName, String conditions, CharSequence table, boolean isComplete)
-            throws IOException {
+    /** Prints and saves the results, and returns them with their conditions. */
+    @CanIgnoreReturnValue
+    String report(String subcommand, String conditions, CharSequence table) throws IOException {
         String markdown = Report.format(
                 "%s All nodes and clients on one machine. %s.\n%s\n\n%s",
                 conditions, LocalDate.now(), Machine.describe(Files.createDirectories(output)), table);
         Files.copy(Files.writeString(output.resolve(subcommand + ".md"), markdown), System.out);
-        if (updatesDocs && isComplete) {
-            Path page = Compare.HOME.resolve("docs").resolve(pageName);
-            Files.writeString(page, Report.inserted(subcommand, markdown, Files.readString(page)));
-        }
+        return markdown;
     }
 }

@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.LeaseKeys;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
@@ -122,6 +123,9 @@ public final class LeaseMembers {
     }
 
     static LeaseOutcome run(KeySpace keys, LeaseOperation operation) throws Rejected {
+        if (operation.hasClose() && !exists(keys, LeaseKeys.of(operation.getId()))) {
+            return LeaseOutcome.getDefaultInstance();
+        }
         var members = new LeaseMembers(keys, operation.getId());
         var outcome = LeaseOutcome.newBuilder();
         switch (operation.getStepCase()) {
@@ -131,6 +135,14 @@ public final class LeaseMembers {
             case STEP_NOT_SET -> throw new AssertionError("an operation without a step is rejected earlier");
         }
         return outcome.setVersion(keys.versionOf(members.ownKey)).build();
+    }
+
+    /** Also false if the key holds a client's value from release 0.6.0, which the end of a lease must not delete. */
+    private static boolean exists(KeySpace keys, ByteString ownKey) {
+        return keys.get(ownKey)
+                .filter(header -> ValueTypes.of(header) == VALUE_TYPE_SET)
+                .flatMap(header -> Elements.of(keys, ownKey, header).get(ByteString.EMPTY))
+                .isPresent();
     }
 
     private void create() {

@@ -291,9 +291,6 @@ final class WriteView extends KeySpace {
 
     private void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event, long lease) {
         requireStorable(key);
-        if (LeaseKeys.contains(key)) {
-            throw new MeteredRows.LimitExceeded(ErrorReason.BAD_LEASE, "the key is reserved for a lease; use another");
-        }
         var change = change(Change.Kind.SET, key)
                 .setLease(lease)
                 .setEvent(event.text())
@@ -307,18 +304,23 @@ final class WriteView extends KeySpace {
         add(change);
     }
 
-    /** Redis commands may name the empty key, so that programs can read or delete it, but must not create it. */
+    /** Clients may name some keys, so that they can read or delete them, but must not create them. */
     private static void requireStorable(ByteString key) {
         if (key.isEmpty()) {
             throw new MeteredRows.LimitExceeded(ErrorReason.REQUEST_TOO_LARGE, "a key has at least one byte");
+        } else if (LeaseKeys.hasPrefix(key)) {
+            throw new MeteredRows.LimitExceeded(ErrorReason.MALFORMED_REQUEST, LeaseKeys.RESERVED);
         }
     }
 
     @Override
     public void putCollection(Change.Builder change) {
-        requireStorable(change.getKey());
-        row(change.getKey())
-                .ifPresent(old -> OldValues.replaceExpiry(old, change).setLease(old.getLease()));
+        var old = row(change.getKey()).orElse(null);
+        if (old != null) {
+            OldValues.replaceExpiry(old, change).setLease(old.getLease());
+        } else if (!LeaseKeys.contains(change.getKey())) {
+            requireStorable(change.getKey());
+        }
         mayHoldCollections = true;
         rows().countLogged(-writes.dropSupersededMetadata(change.getKey()));
         add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));

@@ -4,6 +4,10 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.kv.rows.LeaseKeys;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -14,9 +18,9 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The limits of a lease, at a coordinator whose node has no replica of the table. */
+/** The limits of a lease, and keys that resemble its own, at a coordinator whose node has no replica of the table. */
 class LeaseMembersTest {
-    private static final String LEASE = "lease";
+    private static final String LEASE = "0123456789abcdef".repeat(2);
 
     private final MemoryTable table = new MemoryTable(4);
     private int maxRequestBytes = 64 << 20;
@@ -79,6 +83,56 @@ class LeaseMembersTest {
         }
         end();
         assertThat(keys()).isZero();
+    }
+
+    @Test
+    void anOlderKeyWithTheReservedPrefixCanBeListedReadRenamedAndDeleted() {
+        var set = LeaseKeys.of("set");
+        var string = LeaseKeys.of(LEASE + "0");
+        storeAsOlderRelease(set, "sadd");
+        storeAsOlderRelease(string, "set");
+
+        assertThat(keys()).isEqualTo(2);
+        assertThat(table.run("sadd", set, "y").getRedis().getInteger()).isOne();
+        assertThat(table.run("rename", set, "renamed").getRedis().getText().toStringUtf8())
+                .isEqualTo("OK");
+        assertThat(Commands.texts(table.run("smembers", "renamed").getRedis())).containsExactly("x", "y");
+        assertThat(table.run("getdel", string).getRedis().getText().toStringUtf8())
+                .isEqualTo("x");
+        assertThat(keys()).isOne();
+    }
+
+    @Test
+    void anOlderKeyWithTheNameOfALeaseIsNoLease() {
+        String id = "f".repeat(32);
+        var key = LeaseKeys.of(id);
+        for (String command : new String[] {"sadd", "set"}) {
+            byte[] row = storeAsOlderRelease(key, command);
+
+            var closed = run(Operation.newBuilder()
+                    .setLease(LeaseOperation.newBuilder().setId(id).setClose(true)));
+
+            assertThat(closed.hasLease()).as(closed.toString()).isTrue();
+            assertThat(closed.getLease().getVersion()).isZero();
+            assertThat(partitionOf(key).rows.get(RowLayout.value(key))).isEqualTo(row);
+        }
+    }
+
+    /** Gives a key the row that a command writes for the value "x", and returns it. */
+    private byte[] storeAsOlderRelease(ByteString key, String command) {
+        var sameSlot = copyFromUtf8("{aitta-leases}");
+        table.run(command, sameSlot, "x");
+        byte[] row = partitionOf(key).rows.get(RowLayout.value(sameSlot));
+        table.run("del", sameSlot);
+        partitionOf(key).rows.put(RowLayout.value(key), row);
+        return row;
+    }
+
+    private MemoryState partitionOf(ByteString key) {
+        return table.partitions.stream()
+                .filter(partition -> SlotRanges.of(partition.applied).contains(KeyHash.slotOf(key.toByteArray())))
+                .findAny()
+                .orElseThrow();
     }
 
     private Outcome attach(int first, int count, int valueBytes) {

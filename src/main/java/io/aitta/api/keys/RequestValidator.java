@@ -10,6 +10,7 @@ import io.aitta.api.TableSnapshot;
 import io.aitta.common.Feature;
 import io.aitta.common.Names;
 import io.aitta.kv.LeaseMembers;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.record.v1.SessionStamp;
@@ -28,6 +29,8 @@ public record RequestValidator(LimitSettings limits) {
     public void key(ByteString key, String field) {
         if (key.isEmpty()) {
             throw ApiException.inField(ErrorReason.EMPTY_KEY, field, "a key has at least one byte");
+        } else if (LeaseKeys.contains(key)) {
+            throw ApiException.inField(ErrorReason.MALFORMED_REQUEST, field, LeaseKeys.RESERVED);
         }
         atMost(
                 limits.maxKeyBytes(),

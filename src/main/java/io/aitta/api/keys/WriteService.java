@@ -30,12 +30,22 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
      * @param <R> the response of the request's method
      * @throws ApiException if the request is invalid
      */
-    @SuppressWarnings("unchecked")
     public <R extends Message> CompletionStage<R> send(Message request, Call call) {
         var write = GrpcWrite.of(request);
-        var header = write.header(request);
-        TableRoutes table = validator.writable(write.table(request), header, routing.now());
+        TableRoutes table = validator.writable(write.table(request), write.header(request), routing.now());
         write.check(request, new Checks(validator, table, call));
+        return send(write, request, table, call);
+    }
+
+    /** Sends a request of the node itself, which may name the key of a lease. */
+    public <R extends Message> CompletionStage<R> sendUnchecked(Message request, TableRoutes table, Call call) {
+        return send(GrpcWrite.of(request), request, table, call);
+    }
+
+    @SuppressWarnings("unchecked")
+    private <R extends Message> CompletionStage<R> send(
+            GrpcWrite<Message> write, Message request, TableRoutes table, Call call) {
+        var header = write.header(request);
         var keys = write.keys(request);
         var operation = write.operation(request).setTable(validator.settings(table));
         // Most writes that attach a key need the coordinator. The others go there too, because a stream waits

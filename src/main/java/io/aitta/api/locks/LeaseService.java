@@ -9,6 +9,7 @@ import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.LeaseId;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.keys.WriteService;
 import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -106,14 +107,18 @@ public record LeaseService(
         return new KeyLeases(new KeyLeases.Environment() {
             @Override
             public CompletionStage<TransactionResponse> run(TransactionRequest request) {
-                return LeaseService.this.run(request, calls.get());
+                Call call = calls.get();
+                if (request.getTable().equals(PartitionId.META.table())) {
+                    return LeaseService.this.run(request, call);
+                }
+                var writes = new WriteService(partitions, routing, validator);
+                return inTable(request.getTable(), call, routes -> writes.sendUnchecked(request, routes, call));
             }
 
             @Override
             public CompletionStage<LeaseOutcome> run(String table, LeaseOperation operation) {
                 Call call = calls.get();
-                return step(() -> routing.acrossSwitch(
-                        routing.now().table(table), call.deadlineNanos(), routes -> write(routes, operation, call)));
+                return inTable(table, call, routes -> write(routes, operation, call));
             }
 
             @Override
@@ -121,6 +126,10 @@ public record LeaseService(
                 return LeaseService.this.recoveries();
             }
         });
+    }
+
+    private <R> CompletionStage<R> inTable(String table, Call call, Function<TableRoutes, CompletionStage<R>> attempt) {
+        return step(() -> routing.acrossSwitch(routing.now().table(table), call.deadlineNanos(), attempt));
     }
 
     private CompletionStage<LeaseOutcome> write(TableRoutes table, LeaseOperation lease, Call call) {

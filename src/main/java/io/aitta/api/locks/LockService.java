@@ -14,7 +14,6 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.Names;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
@@ -117,9 +116,6 @@ public final class LockService {
             throw TableNames.unknown(table, routing.now().topology());
         }
         validator.key(key, "key");
-        if (LeaseKeys.contains(key)) {
-            throw ApiException.inField(ErrorReason.BAD_LEASE, "key", "the key is reserved for a lease; use another");
-        }
         return new LockKeys(table, key);
     }
 

@@ -44,6 +44,10 @@ public final class ReaperService {
     private static final int PAGE_ROWS = 1_000;
     private static final int PAGE_BYTES = 1 << 20;
 
+    private static final Selection RECORDS = Selection.of(KeySpan.ofPrefix(LockKeys.LEASES));
+    private static final Selection LEASES =
+            new Selection(LeaseKeys.SPAN, LeaseKeys.SPAN.slots(), Selection.Mode.LEASES);
+
     /** Changes with each event that can separate a table's leases from their records. */
     private record History(String table, long tableEpoch, int recoveries, int recoveriesOfMeta) {}
 
@@ -88,7 +92,7 @@ public final class ReaperService {
     /** The next pass does not wait for the writes of this one, so a table that is down delays no other table's leases. */
     private void reap(long index) {
         var leases = new Leases(step -> service.run(step, newCall()), true);
-        scan(PartitionId.META, KeySpan.ofPrefix(LockKeys.LEASES), ReadLevel.EVENTUAL, null, new ArrayList<>())
+        scan(PartitionId.META, RECORDS, ReadLevel.EVENTUAL, null, new ArrayList<>())
                 .thenApplyAsync(
                         rows -> {
                             int recoveries = service.recoveries();
@@ -134,7 +138,7 @@ public final class ReaperService {
     }
 
     private CompletionStage<Boolean> adopt(TableRoutes table) {
-        return scan(table.idOf(LeaseKeys.SPAN.slots()), LeaseKeys.SPAN, ReadLevel.STRONG, null, new ArrayList<>())
+        return scan(table.idOf(LEASES.slots()), LEASES, ReadLevel.STRONG, null, new ArrayList<>())
                 .thenCompose(rows -> {
                     CompletionStage<Boolean> done = completedFuture(true);
                     for (List<ByteString> keys : Lists.partition(Lists.transform(rows, Row::key), PAGE_ROWS)) {
@@ -145,10 +149,11 @@ public final class ReaperService {
                 });
     }
 
-    /** Adds the rest of a span to {@code rows}. */
+    /** Adds the rest of a selection to {@code rows}. */
     private CompletionStage<List<Row>> scan(
-            PartitionId partition, KeySpan span, ReadLevel level, @Nullable ByteString after, List<Row> rows) {
-        var query = new ScanQuery(Selection.of(span), null, after, PAGE_ROWS, PAGE_BYTES, false, "", true, false);
+            PartitionId partition, Selection keys, ReadLevel level, @Nullable ByteString after, List<Row> rows) {
+        var query =
+                new ScanQuery(keys, null, after, PAGE_ROWS, PAGE_BYTES, false, "", true, false, ScanQuery.Keep.ALWAYS);
         return service.partitions()
                 .scan(partition, query, level, System.nanoTime() + DEADLINE.toNanos())
                 .thenCompose(reply -> {
@@ -159,7 +164,7 @@ public final class ReaperService {
                     rows.addAll(page.rows().rows());
                     return page.rows().next() == null
                             ? completedFuture(rows)
-                            : scan(partition, span, level, page.rows().next(), rows);
+                            : scan(partition, keys, level, page.rows().next(), rows);
                 });
     }
 }

@@ -18,7 +18,9 @@ public record Selection(KeySpan span, SlotRange slots, Mode mode) {
          */
         COUNTING,
         /** For a count: adds the size of the elements of collections, which doubles its cost. */
-        SIZING_ELEMENTS;
+        SIZING_ELEMENTS,
+        /** For a node's own scan: by bucket, and only the {@link LeaseKeys}, which all other modes leave out. */
+        LEASES;
 
         /** Whether the keys come in the order of their bytes, in either direction. */
         public boolean isOrdered() {

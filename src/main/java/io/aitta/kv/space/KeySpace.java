@@ -147,7 +147,7 @@ public abstract class KeySpace {
                         (rowKey, row) -> {
                             var value = parseValue(row);
                             var key = RowLayout.keyIn(rowKey);
-                            return isExpired(value) || LeaseKeys.isHidden(key, span) || visitor.test(key, value);
+                            return isExpired(value) || LeaseKeys.contains(key) || visitor.test(key, value);
                         });
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.redis.commands;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
@@ -176,9 +177,11 @@ public final class Invocation extends Arguments {
         return command.hasCursor() ? command.getCursor() : null;
     }
 
-    /** Checks the length of the key at a position. The empty key is always missing: only its creation fails. */
+    /** Checks the key at a position. The empty key is always missing: only its creation fails. */
     void checkKey(int position) {
-        limited(position, "key", table.getMaxKeyBytes(), "aitta.limits.key-bytes");
+        if (LeaseKeys.contains(limited(position, "key", table.getMaxKeyBytes(), "aitta.limits.key-bytes"))) {
+            throw RedisException.limit(LeaseKeys.RESERVED);
+        }
     }
 
     /** Returns an argument that will be stored as a value, after checking it against the table's size limit. */

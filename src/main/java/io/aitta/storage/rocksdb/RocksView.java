@@ -81,6 +81,7 @@ final class RocksView implements ReplicaStore.View {
                         after == null ? null : OrderedIndex.row(after))
                 : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
         scan.readAhead(maxRows, maxBytes);
+        boolean wantsLeases = selection.mode() == Selection.Mode.LEASES;
         return guard.call("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
@@ -96,7 +97,7 @@ final class RocksView implements ReplicaStore.View {
                     return new ReplicaStore.Page(rows, last, countedKeys, countedBytes);
                 }
                 // The value of a filtered-out key still counts as read, but need not be copied.
-                var row = wanted.test(key) && !LeaseKeys.isHidden(key, selection.span()) ? scan.value() : null;
+                var row = wanted.test(key) && LeaseKeys.contains(key) == wantsLeases ? scan.value() : null;
                 readBytes += row == null ? scan.valueLength() : row.length;
                 var stored = row == null ? null : Rows.parse(StoredValue.parser(), row);
                 if (stored == null || Expiry.isExpired(stored, nowMillis)) {

@@ -76,7 +76,7 @@ final class SpanEstimate {
             var value = snapshot.value();
             rowBytes += RowKeys.DATA_ID_BYTES + key.length + ROW_OVERHEAD + value.length;
             var stored = Rows.parse(StoredValue.parser(), value);
-            if (!Expiry.isExpired(stored, nowMillis) && !LeaseKeys.isHidden(RowLayout.keyIn(key), selection.span())) {
+            if (!Expiry.isExpired(stored, nowMillis) && !LeaseKeys.contains(RowLayout.keyIn(key))) {
                 keys++;
                 bytes += key.length - RowLayout.PREFIX_BYTES + inlineBytes(stored);
                 chunkedBytes += chunkedBytes(stored);

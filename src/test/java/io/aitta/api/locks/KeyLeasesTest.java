@@ -1,6 +1,8 @@
 package io.aitta.api.locks;
 
 import static com.google.protobuf.ByteString.copyFromUtf8;
+import static io.aitta.api.Rejections.rejected;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,17 +12,24 @@ import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.AppendRequest;
+import io.aitta.proto.v1.BackupGrpc;
+import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DeleteRangeRequest;
+import io.aitta.proto.v1.DeleteRequest;
 import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExpireRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.IncrementRequest;
 import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.MultiDeleteRequest;
+import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.MultiSetResponse;
 import io.aitta.proto.v1.Position;
+import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.aitta.proto.v1.ScanEntry;
@@ -28,18 +37,23 @@ import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.WatchRequest;
+import io.aitta.redis.port.RespClient;
 import io.aitta.testkit.AittaExtension;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.Status.Code;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Plain stubs use the leases of a real node. */
 class KeyLeasesTest {
@@ -208,12 +222,151 @@ class KeyLeasesTest {
         assertThatThrownBy(() -> set("k", "0".repeat(32))).hasMessageContaining("NOT_FOUND");
 
         String lease = grant(HOUR);
-        assertThatThrownBy(() ->
-                        kv().set(request("", "").setKey(LeaseKeys.of(lease)).build()))
-                .hasMessageContaining("reserved");
         table = aitta.createTable();
         assertThat(isAlive(lease)).isFalse();
         assertThatThrownBy(() -> set("k", lease)).hasMessageContaining("another table");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void noGrpcRequestReachesTheKeyOfALease(boolean isSplit) {
+        String lease = leaseWithOneKey(isSplit);
+        String name = table.name();
+        var key = LeaseKeys.of(lease);
+        var deletion = TransactionRequest.newBuilder().setTable(name);
+        deletion.addThenOperationsBuilder().getDeleteBuilder().setKey(key);
+        var compare = TransactionRequest.newBuilder().setTable(name);
+        compare.addComparesBuilder().setKey(key).getConditionBuilder().setExists(true);
+        List<ThrowingCallable> calls = List.of(
+                () -> kv().delete(DeleteRequest.newBuilder()
+                        .setTable(name)
+                        .setKey(key)
+                        .build()),
+                () -> kv().get(GetRequest.newBuilder()
+                        .setTable(name)
+                        .setKey(key)
+                        .build()),
+                () -> kv().set(request("", "").setKey(key).build()),
+                () -> kv().expire(ExpireRequest.newBuilder()
+                        .setTable(name)
+                        .setKey(key)
+                        .setTimeToLiveMillis(1)
+                        .build()),
+                () -> kv().increment(IncrementRequest.newBuilder()
+                        .setTable(name)
+                        .setKey(key)
+                        .setAmount(1)
+                        .build()),
+                () -> kv().multiGet(MultiGetRequest.newBuilder()
+                        .setTable(name)
+                        .addKeys(key)
+                        .build()),
+                () -> kv().multiDelete(MultiDeleteRequest.newBuilder()
+                        .setTable(name)
+                        .addKeys(key)
+                        .build()),
+                () -> kv().transaction(deletion.build()),
+                () -> kv().transaction(compare.build()),
+                () -> kv().execute(ExecuteRequest.newBuilder()
+                        .setTable(name)
+                        .addArguments(copyFromUtf8("DEL"))
+                        .addArguments(key)
+                        .build()));
+
+        calls.forEach(call ->
+                rejected(call).with(Code.INVALID_ARGUMENT, "MALFORMED_REQUEST").saying("reserved for leases"));
+        assertStillWorks(lease);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void noRedisCommandReachesTheKeyOfALease(boolean isSplit) {
+        String lease = leaseWithOneKey(isSplit);
+        String key = LeaseKeys.of(lease).toString(ISO_8859_1);
+        String prefix = LeaseKeys.SPAN.from().toString(ISO_8859_1);
+        try (var redis = redis()) {
+            for (String command : List.of(
+                    "DEL KEY",
+                    "GET KEY",
+                    "MGET a KEY",
+                    "SADD KEY x",
+                    "SREM KEY x",
+                    "SMEMBERS KEY",
+                    "SSCAN KEY 0",
+                    "SUNIONSTORE copy KEY",
+                    "SORT KEY ALPHA",
+                    "RENAME KEY stolen",
+                    "RENAME a KEY",
+                    "EXPIRE KEY 1",
+                    "DUMP KEY",
+                    "MEMORY USAGE KEY",
+                    "BLPOP KEY 1",
+                    "WATCH KEY",
+                    "EVAL return(redis.call('del',ARGV[1]..ARGV[2])) 0 " + prefix + " " + lease,
+                    "SADD " + prefix + "new x",
+                    "SET " + prefix + "new x")) {
+                assertThat(String.valueOf(redis.call(command.replace("KEY", key).split(" "))))
+                        .as(command)
+                        .startsWith("-ERR")
+                        .contains("reserved for leases");
+            }
+            // A pattern reads only strings and hashes, so the key of a lease is missing for it.
+            redis.call("RPUSH", "ids", lease);
+            assertThat(redis.call("SORT", "ids", "BY", prefix + "*", "GET", prefix + "*", "GET", prefix + "*->"))
+                    .hasToString("[null, null]");
+            redis.call("DEL", "ids");
+        }
+        assertStillWorks(lease);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void noRangeHasTheKeyOfALease(boolean isSplit) {
+        String lease = leaseWithOneKey(isSplit);
+        ByteString prefix = LeaseKeys.SPAN.from();
+        var count = CountRequest.newBuilder().setTable(table.name());
+        var range = count.getRangeBuilder().setPrefix(prefix).build();
+        var transaction = TransactionRequest.newBuilder().setTable(table.name());
+        transaction
+                .addComparesBuilder()
+                .getRangeConditionBuilder()
+                .setRange(range)
+                .setEmpty(true);
+        transaction.addThenOperationsBuilder().getDeleteRangeBuilder().setRange(range);
+
+        assertThat(scan(prefix)).isEmpty();
+        assertThat(scan(LeaseKeys.of(lease))).isEmpty();
+        assertThat(kv().count(count.build()).getKeys()).isZero();
+        assertThat(kv().count(count.setExact(true).build()).getKeys()).isZero();
+        assertThat(kv().transaction(transaction.build()).getSucceeded()).isTrue();
+        try (var redis = redis()) {
+            String pattern = prefix.toString(ISO_8859_1) + "*";
+            assertThat(redis.call("KEYS", pattern)).hasToString("[]");
+            assertThat(redis.call("SCAN", "0", "MATCH", pattern)).hasToString("[0, []]");
+            assertThat(redis.call("EVAL", "return redis.call('keys', ARGV[1])", "0", pattern))
+                    .hasToString("[]");
+        }
+        assertStillWorks(lease);
+    }
+
+    private String leaseWithOneKey(boolean isSplit) {
+        table = isSplit ? table : aitta.createTable();
+        String lease = grant(HOUR);
+        set("a", lease);
+        return lease;
+    }
+
+    private void assertStillWorks(String lease) {
+        assertThat(keys()).containsExactly("a");
+        assertThat(isAlive(lease)).isTrue();
+        revoke(lease);
+        assertThat(keys()).isEmpty();
+    }
+
+    private RespClient redis() {
+        var redis = new RespClient(aitta.redisAddress());
+        assertThat(redis.call("SELECT", table.name())).isEqualTo("OK");
+        return redis;
     }
 
     private KvGrpc.KvBlockingStub kv() {
@@ -271,8 +424,22 @@ class KeyLeasesTest {
                 .toList();
     }
 
+    /** Only a backup shows them. */
     private List<String> leases() {
-        return scan(LeaseKeys.SPAN.from()).stream().map(LeaseKeys::idIn).toList();
+        var events = new ArrayList<Event>();
+        for (int partition = 0; partition < 2; partition++) {
+            var request =
+                    ReadPartitionRequest.newBuilder().setTable(table.name()).setPartition(partition);
+            BackupGrpc.newBlockingStub(channel)
+                    .readPartition(request.build())
+                    .forEachRemaining(record -> events.addAll(record.getEvents().getEventsList()));
+        }
+        return events.stream()
+                .map(Event::getKey)
+                .filter(LeaseKeys::contains)
+                .map(LeaseKeys::idIn)
+                .distinct()
+                .toList();
     }
 
     private List<ByteString> scan(ByteString prefix) {

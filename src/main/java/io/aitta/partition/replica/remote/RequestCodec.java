@@ -186,6 +186,7 @@ public final class RequestCodec {
                 .setReverse(selection.reverse())
                 .setFromRandomKey(selection.mode() == Mode.FROM_RANDOM_KEY)
                 .setCounting(selection.mode() == Mode.COUNTING)
+                .setLeases(selection.mode() == Mode.LEASES)
                 .setSizesElements(selection.sizesElements());
     }
 
@@ -200,6 +201,8 @@ public final class RequestCodec {
             return Mode.FROM_RANDOM_KEY;
         } else if (selection.getCounting()) {
             return Mode.COUNTING;
+        } else if (selection.getLeases()) {
+            return Mode.LEASES;
         }
         return selection.getSizesElements() ? Mode.SIZING_ELEMENTS : Mode.BY_BUCKET;
     }

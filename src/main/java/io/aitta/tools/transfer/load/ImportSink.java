@@ -5,6 +5,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Rejected;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyLimits;
 import io.aitta.tools.transfer.Checkpoint;
@@ -95,7 +96,9 @@ public final class ImportSink<O> implements Pump.Sink<O> {
     }
 
     private static ErrorReason reasonOf(Row rejected, KeyLimits limits) {
-        if (rejected.key().isEmpty() || rejected.elements().isEmpty()) {
+        if (rejected.key().isEmpty()
+                || LeaseKeys.hasPrefix(rejected.key())
+                || rejected.elements().isEmpty()) {
             return ErrorReason.MALFORMED_REQUEST;
         }
         return rejected.key().size() > limits.getKeyBytes() ? ErrorReason.KEY_TOO_LARGE : ErrorReason.VALUE_TOO_LARGE;

@@ -5,6 +5,7 @@ import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Release;
 import io.aitta.kv.DetachedWrites;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowSink;
 import io.aitta.proto.record.v1.TableSettings;
@@ -110,6 +111,8 @@ public final class KeyLoad implements AutoCloseable {
     public Optional<String> check(Row row) {
         if (row.key().isEmpty()) {
             return Optional.of("a key has at least one byte");
+        } else if (LeaseKeys.hasPrefix(row.key())) {
+            return Optional.of(LeaseKeys.RESERVED);
         } else if (row.elements().isEmpty()) {
             return Optional.of("the collection is empty");
         } else if (row.key().size() > limits.getMaxKeyBytes()) {

@@ -99,7 +99,17 @@ class RequestTransportTest {
         }
         var span = new KeySpan(utf8("a"), ByteString.EMPTY);
         for (var query : List.of(
-                new ScanQuery(Selection.of(span).inKeyOrder(), null, utf8("b"), 7, 8, true, "n1/9", false, true),
+                new ScanQuery(
+                        Selection.of(span).inKeyOrder(),
+                        null,
+                        utf8("b"),
+                        7,
+                        8,
+                        true,
+                        "n1/9",
+                        false,
+                        true,
+                        ScanQuery.Keep.ALWAYS),
                 new ScanQuery(
                         new Selection(span, new SlotRange(64, 127), false),
                         utf8(""),
@@ -109,15 +119,18 @@ class RequestTransportTest {
                         false,
                         "",
                         true,
-                        false),
+                        false,
+                        ScanQuery.Keep.ALWAYS),
                 new Query.Changes(Query.Changes.INDEX_ONLY, span, 6, true),
-                new ScanQuery(Selection.fromRandomKeyOf(7), null, null, 1, 1, true, "", false, false),
+                new ScanQuery(
+                        Selection.fromRandomKeyOf(7), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.ALWAYS),
                 new ScanQuery(Selection.of(span), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.NEVER),
                 new ScanQuery(Selection.of(span), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.UNLESS_FULL),
                 new Query.Count(Selection.of(span)),
                 new Query.Count(Selection.of(span).sizingElements()),
                 new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.DESCENDING)),
                 new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.COUNTING)),
+                new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.LEASES)),
                 new Query.Release("n1/3"))) {
             arrives(new Replica.Read(ReadLevel.STRONG, 0, 0, null, 1, 2, query));
         }

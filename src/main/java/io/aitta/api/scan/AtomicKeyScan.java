@@ -101,7 +101,16 @@ public final class AtomicKeyScan {
 
     private ScanQuery query(Share share, @Nullable ByteString after, int rows, String snapshot) {
         return new ScanQuery(
-                new Selection(span, share.slots(), false), null, after, rows, pageBytes, true, snapshot, false, false);
+                new Selection(span, share.slots(), false),
+                null,
+                after,
+                rows,
+                pageBytes,
+                true,
+                snapshot,
+                false,
+                false,
+                ScanQuery.Keep.ALWAYS);
     }
 
     /** Releases the snapshots that are still open. */

@@ -363,7 +363,17 @@ final class PartitionReader {
         if (needsBarrier) {
             return barrier().pass().thenAccept(this::setNewestTurn).thenCompose(passed -> scan());
         }
-        var query = new ScanQuery(selection, null, next, RECORD_ROWS, recordBytes(), false, snapshot(), false, true);
+        var query = new ScanQuery(
+                selection,
+                null,
+                next,
+                RECORD_ROWS,
+                recordBytes(),
+                false,
+                snapshot(),
+                false,
+                true,
+                ScanQuery.Keep.ALWAYS);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenCompose(reply -> {

@@ -130,9 +130,7 @@ public interface ReplicaStore {
      * nothing and keeps no file, but compactions keep the rows that it sees. Opening it writes the cached rows back, as for a
      * {@link #view}.
      */
-    default PinnedState pin() {
-        throw new UnsupportedOperationException("this store has no state to pin");
-    }
+    PinnedState pin();
 
     /**
      * Like {@link #view}, for a snapshot transfer that may take hours. Each {@link View#next} releases the files that

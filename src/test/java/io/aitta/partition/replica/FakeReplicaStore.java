@@ -143,6 +143,11 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
+    public PinnedState pin() {
+        throw new UnsupportedOperationException("pin");
+    }
+
+    @Override
     public long snapshotBytes() {
         throw new UnsupportedOperationException("copyBytes");
     }

@@ -109,6 +109,11 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
+    public PinnedState pin() {
+        throw new UnsupportedOperationException("pin");
+    }
+
+    @Override
     public long snapshotBytes() {
         throw new UnsupportedOperationException("copyBytes");
     }

@@ -184,7 +184,8 @@ final class SnapshotReader implements ShellRanges.Client {
         var keys = KEYS.stream().filter(key -> slots.contains(slotOf(key))).toList();
         if (keys.isEmpty() || world.chance(0.5)) {
             var selection = new Selection(KeySpan.ofPrefix(copyFromUtf8(ROOT)), slots, false);
-            var query = new ScanQuery(selection, null, null, 100, 1 << 16, false, "", false, false);
+            var query =
+                    new ScanQuery(selection, null, null, 100, 1 << 16, false, "", false, false, ScanQuery.Keep.ALWAYS);
             return process.router
                     .scan(part.partition, query, level, process.deadline(DEADLINE))
                     .thenApply(reply -> switch (reply) {

@@ -649,10 +649,28 @@ class PartitionRouterTest {
     void aScanWhoseNodeIsLostExpiresOrContinuesElsewhereIfItIsRelaxed() {
         placements.primary = Optional.of(N3);
         long deadline = System.nanoTime() + LONG.toNanos();
-        var strict =
-                new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 1, 1, false, "n2/7", false, false);
-        var relaxed =
-                new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 1, 1, false, "n2/8", true, false);
+        var strict = new ScanQuery(
+                Selection.of(KeySpan.ALL).inKeyOrder(),
+                null,
+                null,
+                1,
+                1,
+                false,
+                "n2/7",
+                false,
+                false,
+                ScanQuery.Keep.ALWAYS);
+        var relaxed = new ScanQuery(
+                Selection.of(KeySpan.ALL).inKeyOrder(),
+                null,
+                null,
+                1,
+                1,
+                false,
+                "n2/8",
+                true,
+                false,
+                ScanQuery.Keep.ALWAYS);
         var response = router.scan(PARTITION, strict, ReadLevel.STRONG, deadline);
         router.scan(PARTITION, relaxed, ReadLevel.STRONG, deadline);
         remote.get(N2).receiveSeveralMessages(2, LONG);

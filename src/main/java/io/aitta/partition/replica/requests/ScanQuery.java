@@ -37,20 +37,6 @@ public record ScanQuery(
         NEVER
     }
 
-    /** A query whose snapshot is kept. */
-    public ScanQuery(
-            Selection selection,
-            @Nullable ByteString tag,
-            @Nullable ByteString after,
-            int maxRows,
-            int maxBytes,
-            boolean keysOnly,
-            String snapshot,
-            boolean relaxed,
-            boolean everything) {
-        this(selection, tag, after, maxRows, maxBytes, keysOnly, snapshot, relaxed, everything, Keep.ALWAYS);
-    }
-
     /** Whether the replica keeps its snapshot after this page. */
     public boolean keepsSnapshotAfter(ReplicaStore.Page page) {
         return page.next() != null

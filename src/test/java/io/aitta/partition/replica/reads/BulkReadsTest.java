@@ -141,7 +141,16 @@ class BulkReadsTest {
             set(key, "1");
         }
         var tagged = page(new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(), utf8("t"), null, 10, 1_000, true, "", false, false));
+                Selection.of(KeySpan.ALL).inKeyOrder(),
+                utf8("t"),
+                null,
+                10,
+                1_000,
+                true,
+                "",
+                false,
+                false,
+                ScanQuery.Keep.ALWAYS));
         assertThat(keys(tagged)).containsExactly("b{t}", "{t}d");
         assertThat(tagged.rows().rows().get(0).value().bytes()).isEmpty();
         assertThat(keys(page(query(new KeySpan(utf8("b"), utf8("d")), null, 10, "", false))))
@@ -377,7 +386,16 @@ class BulkReadsTest {
 
     private static ScanQuery query(KeySpan span, ByteString after, int maxRows, String snapshot, boolean relaxed) {
         return new ScanQuery(
-                Selection.of(span).inKeyOrder(), null, after, maxRows, 1_000_000, false, snapshot, relaxed, false);
+                Selection.of(span).inKeyOrder(),
+                null,
+                after,
+                maxRows,
+                1_000_000,
+                false,
+                snapshot,
+                relaxed,
+                false,
+                ScanQuery.Keep.ALWAYS);
     }
 
     private ScanReply.Page page(ScanQuery query) {

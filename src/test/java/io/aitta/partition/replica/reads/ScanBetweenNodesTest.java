@@ -137,7 +137,16 @@ class ScanBetweenNodesTest {
         assertThat(rest.rows().next()).isNull();
         assertThat(keys(page(query))).as("the last page once more").containsExactly("b{t}", "c");
         var tagged = new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(), utf8("t"), null, 10, 1_000, true, "", false, false);
+                Selection.of(KeySpan.ALL).inKeyOrder(),
+                utf8("t"),
+                null,
+                10,
+                1_000,
+                true,
+                "",
+                false,
+                false,
+                ScanQuery.Keep.ALWAYS);
         assertThat(keys(page(tagged))).containsExactly("b{t}");
     }
 
@@ -200,7 +209,8 @@ class ScanBetweenNodesTest {
                 false,
                 snapshot,
                 false,
-                false);
+                false,
+                ScanQuery.Keep.ALWAYS);
     }
 
     private static ScanReply.Page page(ScanQuery query) {

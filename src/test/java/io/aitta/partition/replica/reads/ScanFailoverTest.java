@@ -65,7 +65,17 @@ class ScanFailoverTest extends LiveGroup {
     }
 
     private static void assertScans(LiveNode node) {
-        var all = new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 10, 1_000, false, "", false, false);
+        var all = new ScanQuery(
+                Selection.of(KeySpan.ALL).inKeyOrder(),
+                null,
+                null,
+                10,
+                1_000,
+                false,
+                "",
+                false,
+                false,
+                ScanQuery.Keep.ALWAYS);
         for (var level : List.of(ReadLevel.STRONG, ReadLevel.EVENTUAL, new ReadLevel.Session(1))) {
             var response = node.router.scan(P, all, level, System.nanoTime() + TimeUnit.SECONDS.toNanos(20));
             assertThat(response.toCompletableFuture().join())

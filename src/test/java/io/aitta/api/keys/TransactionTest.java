@@ -13,16 +13,24 @@ import io.aitta.api.OpenServer;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.Acknowledgement;
+import io.aitta.proto.v1.CloseSnapshotRequest;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ExecuteRequest;
+import io.aitta.proto.v1.GrantLeaseRequest;
+import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.proto.v1.TakeSnapshotRequest;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResult;
+import io.aitta.proto.v1.WatchRequest;
 import io.grpc.Status.Code;
 import java.util.List;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -230,11 +238,46 @@ class TransactionTest {
     }
 
     @Test
-    void rangesWaitForTheEndOfTheUpgrade() {
+    void rangesLeasesAndSnapshotsWaitForTheEndOfTheUpgrade() {
         setVersion(open, 6);
+        String table = "default";
+        String lease = LeaseId.of(1, 1_000, "").text();
+        var batch = MultiSetRequest.newBuilder().setTable(table);
+        batch.addEntriesBuilder().setKey(utf8("k")).setLease(lease);
+        var atSnapshot = RequestHeader.newBuilder().setSnapshot(utf8("s"));
+        List<ThrowingCallable> calls = List.of(
+                () -> kv.transaction(parse("compares {range_condition {empty: true}}")),
+                () -> kv.transaction(parse("then_operations {set {key: 'k' lease: '" + lease + "'}}")),
+                () -> kv.set(set("k", "v").setLease(lease).build()),
+                () -> kv.multiSet(batch.build()),
+                () -> kv.grantLease(GrantLeaseRequest.newBuilder()
+                        .setTable(table)
+                        .setLeaseMillis(1_000)
+                        .build()),
+                () -> kv.keepAlive(KeepAliveRequest.newBuilder()
+                        .setTable(table)
+                        .setLease(lease)
+                        .build()),
+                () -> kv.revokeLease(RevokeLeaseRequest.newBuilder()
+                        .setTable(table)
+                        .setLease(lease)
+                        .build()),
+                () -> kv.takeSnapshot(
+                        TakeSnapshotRequest.newBuilder().setTable(table).build()),
+                () -> kv.closeSnapshot(CloseSnapshotRequest.newBuilder()
+                        .setTable(table)
+                        .setSnapshot(utf8("s"))
+                        .build()),
+                () -> kv.get(get("k").setHeader(atSnapshot).build()),
+                () -> kv.watch(WatchRequest.newBuilder()
+                                .setTable(table)
+                                .setList(true)
+                                .build())
+                        .next());
 
-        rejected(() -> kv.transaction(parse("compares {range_condition {empty: true}}")))
-                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED");
+        calls.forEach(call -> rejected(call)
+                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED")
+                .saying("needs cluster version 7"));
     }
 
     private void enableRanges() {

@@ -2,6 +2,7 @@ package io.aitta.tools.backup;
 
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
@@ -10,6 +11,7 @@ import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.RevokeLeaseRequest;
+import io.aitta.proto.v1.SetRequest;
 import io.aitta.tools.backup.restore.Restore;
 import io.aitta.tools.backup.restore.RowsAtCut;
 import io.grpc.Grpc;
@@ -65,10 +67,20 @@ class LeaseBackupTest extends BackupFixture {
         schedule(root);
         revoke(revoked);
         String later = grant();
+        attach(later, List.of("late", "detached"));
+        attach(alive, List.of("not in the backup"));
 
         restore(3);
         Await.until("the revoked lease has ended again", () -> keys().equals(List.of("a", "b", "detached")));
         assertThat(List.of(alive, revoked, later)).map(this::isAlive).containsExactly(true, false, false);
+        // The restore has overwritten this lease, which therefore takes no key and deletes none.
+        var set = SetRequest.newBuilder()
+                .setTable(TABLE)
+                .setKey(copyFromUtf8("late"))
+                .setLease(later);
+        assertThatThrownBy(() -> kv.set(set.build())).hasMessageContaining("the lease has ended");
+        revoke(later);
+        assertThat(keys()).containsExactly("a", "b", "detached");
 
         var exported = new ArrayList<ByteString>();
         var rows = new RowsAtCut(source, TABLE, temporary.resolve("export"), key -> true, warning -> {});

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.KeyRange;
+import io.aitta.client.SetOptions;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.redis.port.RealRedis;
@@ -368,6 +369,32 @@ class RedisExportTest extends SingleNodeFixture {
 
         assertEqual();
         assertThat(valkey.call("KEYS", "aitta:*").toString()).isEqualTo("[]");
+    }
+
+    @Test
+    void theKeysOfALeaseArriveAndVanishButTheLeaseItselfNeverArrives() {
+        var leased = createTable("7", 2);
+        write("SELECT 7");
+        try (var copied = leased.lease(Duration.ofHours(1))) {
+            // So many that the lease's list has rows of its own.
+            IntStream.range(0, 200)
+                    .mapToObj(i -> leased.set("copied" + i, "v", SetOptions.DEFAULT.attachedTo(copied)))
+                    .toList()
+                    .forEach(set -> set.await());
+            try (var running = new RunningCommand(shell, export("-t 7 --follow"))) {
+                running.await("the copy is complete", () -> hasCopiedAll(valkey));
+                try (var followed = leased.lease(Duration.ofHours(1))) {
+                    leased.set("followed", "v", SetOptions.DEFAULT.attachedTo(followed))
+                            .await();
+                    running.await("the key arrives", () -> valkey.call("GET", "followed") != null);
+                    assertThat(valkey.call("KEYS", "*aitta-leases*")).hasToString("[]");
+                }
+                running.await("the key vanishes", () -> valkey.call("GET", "followed") == null);
+            }
+            var finished = shell.runLine(export("-t 7 --finish"));
+            assertThat(finished.status()).as(finished.err()).isZero();
+            assertThat(valkey.call("DBSIZE")).isEqualTo(200L);
+        }
     }
 
     @Test

@@ -55,10 +55,11 @@ class BackupFixturesTest {
     }
 
     private void assertReads(Path release, String location, String restoreOptions) throws IOException {
+        int tables = Version7Fixtures.areIn(release) ? 4 : 3;
         try (var node = start(dir, dir.resolve("data"))) {
             assertThat(run(dir, node, "backup list " + location))
-                    .containsPattern("(?m)^ *1 .* whole +3 ")
-                    .containsPattern("(?m)^ *2 .* changes +3 ");
+                    .containsPattern("(?m)^ *1 .* whole +" + tables + " ")
+                    .containsPattern("(?m)^ *2 .* changes +" + tables + " ");
             assertThat(run(dir, node, "backup describe " + location)).contains("default", "ordered", "split");
             assertThat(run(dir, node, "backup verify " + location)).contains("2 backups", "no corruption found");
             run(dir, node, "restore " + location + restoreOptions);
@@ -90,6 +91,24 @@ class BackupFixturesTest {
             assertThat(run(dir, node, "-t ordered get added")).contains("afterwards");
             run(dir, node, "-t ordered del added");
             hasTheDataOf(dir, release, node);
+        }
+    }
+
+    static List<Path> sinceVersion7() throws IOException {
+        return ReleaseFixtures.all().stream().filter(Version7Fixtures::areIn).toList();
+    }
+
+    /** A schedule with {@code --keep 9} has made the release's backups. */
+    @ParameterizedTest
+    @MethodSource("sinceVersion7")
+    void theClaimsOfAScheduleAndTheKeysOfALeaseAreKept(Path release) throws IOException {
+        Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
+        try (var node = start(dir, unzip(release.resolve("data.zip"), dir.resolve("data")))) {
+            run(dir, node, "backup create --full --keep 1 " + backup);
+            run(dir, node, "-t leased del in-store-0");
+            run(dir, node, "node end-maintenance n1");
+            run(dir, node, "restore " + backup + " --until 2 --table leased --overwrite");
+            Version7Fixtures.verifyLease(release, node);
         }
     }
 

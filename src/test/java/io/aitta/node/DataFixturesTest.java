@@ -58,7 +58,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(300)
 class DataFixturesTest {
     private static final Duration LIMIT = Duration.ofMinutes(2);
-    private static final String ADMIN_TOKEN = "the-token-of-the-administrator-of-the-fixtures";
+    static final String ADMIN_TOKEN = "the-token-of-the-administrator-of-the-fixtures";
     private static final String ARROW = " => ";
     /** In the year 2200. */
     private static final String EXPIRY = "7258118400000";
@@ -227,6 +227,9 @@ class DataFixturesTest {
             if (hasVersion6(release)) {
                 keepsTheLockAndTheMaintenance(node);
             }
+            if (Version7Fixtures.areIn(release)) {
+                Version7Fixtures.verifyDataDirectory(dir, release, node);
+            }
             assertThat(run(dir, node, "-t ordered scan --ordered")).containsSubsequence("a", "1", "b", "2");
             writesAcrossPartitions(node);
             if (!isBeforeVersion3(release)) {
@@ -340,6 +343,9 @@ class DataFixturesTest {
                     .containsPattern("cart .* token until 2200-01-01T00:00:00Z .* read-write:default/cart:")
                     .containsPattern("web .*CN=web");
         }
+        if (Version7Fixtures.areIn(release)) {
+            Version7Fixtures.verifySettings(dir, node);
+        }
     }
 
     /** For each key: its table, name, type and expiry time, and a hash of its value. */
@@ -373,6 +379,7 @@ class DataFixturesTest {
         Path backup = dir.resolve("backup");
         Path encrypted = Files.createDirectory(dir.resolve("encrypted"));
         var reads = new ArrayList<>(List.of("ACL GETUSER cart", "ACL GETUSER cleaner"));
+        String lease;
         try (var node = start(dir, data)) {
             run(dir, node, "table create ordered --single-partition --ordered-index");
             run(dir, node, "table create split");
@@ -381,6 +388,7 @@ class DataFixturesTest {
             send(node, FIRST_WRITES_3);
             setWithRequestId(node, "in-store");
             USERS_6.forEach(user -> run(dir, node, "user create " + user));
+            lease = Version7Fixtures.writeFirst(dir, node);
             // The other reads run as a user of the cluster, and begin with a stored script.
             String login = "AUTH reader "
                     + run(dir, node, "user create reader read-only").strip();
@@ -394,15 +402,17 @@ class DataFixturesTest {
         // The backups are made from a copy, because the topology records their path.
         try (var node = start(dir, unzip(zip(data, dir.resolve("copy.zip")), dir.resolve("copy")))) {
             run(dir, node, "backup key create " + encrypted.resolve("key"));
-            run(dir, node, "backup create " + backup);
+            run(dir, node, "backup create --keep 9 " + backup);
             run(dir, node, "backup create " + locationAndKeyIn(encrypted));
             sendLaterWrites(node);
-            run(dir, node, "backup create " + backup);
+            Version7Fixtures.writeLater(dir, node, lease);
+            run(dir, node, "backup create --keep 9 " + backup);
             run(dir, node, "backup create " + locationAndKeyIn(encrypted));
         }
         Path earlierStore = zip(data.resolve("store"), dir.resolve("store.zip"));
         try (var node = start(dir, data)) {
             sendLaterWrites(node);
+            Version7Fixtures.writeLater(dir, node, lease).writeTo(fixtures);
             Files.write(fixtures.resolve("replies.txt"), send(node, reads));
             Files.write(fixtures.resolve("keys.txt"), keysOf(node));
             holdLock(dir, node);
@@ -416,7 +426,7 @@ class DataFixturesTest {
         zip(encrypted, fixtures.resolve(ENCRYPTED_BACKUP));
     }
 
-    /** No lease lasts as long as a fixture, so the claim's key gets a later expiry. */
+    /** The lease outlasts the fixture, because a node counts its day from its own start. */
     private static void holdLock(Path dir, AittaNode node) throws IOException {
         run(dir, node, "table create locks");
         var headers = new Metadata();
@@ -436,7 +446,6 @@ class DataFixturesTest {
         } finally {
             channel.shutdownNow();
         }
-        send(node, List.of("SELECT locks", "PEXPIREAT leader " + EXPIRY));
     }
 
     private static void sendLaterWrites(AittaNode node) throws IOException, InterruptedException {

@@ -1,43 +1,82 @@
 package io.aitta.multijvm;
 
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.Resources;
 import io.aitta.Await;
+import java.io.IOException;
 import java.net.URISyntaxException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 
 /**
- * A process with the Java client of the previous release, for an {@link UpgradeTrial}. Its program, {@code OldApplication.java}
- * among the resources, holds {@link #LOCK} and uses {@link #TABLE}. Closing kills the process.
+ * A process with a client of the previous release, for an {@link UpgradeTrial}. Its program, from the resource folder
+ * {@code upgrade-trial}, holds its language's lock and uses {@link #TABLE}. Closing kills the process.
  */
 final class OldClient implements AutoCloseable {
     static final String TABLE = "old-client";
-    static final String LOCK = "held-lock";
 
+    enum Language {
+        JAVA,
+        PYTHON,
+        NODE;
+
+        String lock() {
+            return "lock-of-" + this;
+        }
+    }
+
+    /**
+     * Where the clients of the previous release are.
+     *
+     * @param packages has the folders {@code python} and {@code node_modules}
+     * @param python the interpreter, which has the Python client's dependencies
+     */
+    record Installation(Path jar, Path packages, String python) {
+        private List<String> command(Language language) throws IOException, URISyntaxException {
+            return switch (language) {
+                case JAVA -> {
+                    var command = Program.command(jar.toString());
+                    // The source file takes the place of the main class.
+                    command.set(command.size() - 1, source("OldApplication.java").toString());
+                    yield command;
+                }
+                case PYTHON -> List.of(python, source("old_application.py").toString());
+                case NODE -> {
+                    // A module finds its packages only beside itself.
+                    Path source = source("old-application.mjs");
+                    Path copy = Files.copy(source, packages.resolve(source.getFileName()), REPLACE_EXISTING);
+                    yield List.of("node", copy.toString());
+                }
+            };
+        }
+
+        private static Path source(String name) throws URISyntaxException {
+            return Path.of(Resources.getResource("upgrade-trial/" + name).toURI());
+        }
+    }
+
+    private final String name;
     private final Program process;
     private final Duration timeout;
 
-    OldClient(String classPath, Cluster cluster, String token, Path logs, Duration timeout) {
+    OldClient(Language language, Installation installed, Cluster cluster, String token, Path logs, Duration timeout) {
+        name = "the " + language + " client of the previous release";
         this.timeout = timeout;
-        var command = Program.command(classPath);
-        // The source file takes the place of the main class.
-        command.set(command.size() - 1, source());
-        process = Program.of(
-                logs,
-                command,
-                Map.of("AITTA_ENDPOINTS", cluster.endpoints(), "TOKEN", token, "TABLE", TABLE, "LOCK", LOCK));
-    }
-
-    private static String source() {
+        var environment = Map.of(
+                "AITTA_ENDPOINTS", cluster.endpoints(),
+                "TOKEN", token,
+                "TABLE", TABLE,
+                "LOCK", language.lock(),
+                "PYTHONPATH", installed.packages().resolve("python").toString());
         try {
-            return Path.of(Resources.getResource("upgrade-trial/OldApplication.java")
-                            .toURI())
-                    .toString();
-        } catch (URISyntaxException e) {
-            throw new IllegalStateException(e);
+            process = Program.of(logs, installed.command(language), environment);
+        } catch (IOException | URISyntaxException e) {
+            throw new IllegalStateException(name + " cannot be started", e);
         }
     }
 
@@ -48,9 +87,9 @@ final class OldClient implements AutoCloseable {
     /** Returns when the program has written again with its lock. Fails if any of its requests has ever failed. */
     void awaitProgress() {
         long before = passes();
-        Await.until("the client of the previous release continues", timeout, () -> {
+        Await.until(name + " continues", timeout, () -> {
             assertThat(process.isAlive())
-                    .as(() -> "the client of the previous release still runs: " + process.errors())
+                    .as(() -> name + " still runs: " + process.errors())
                     .isTrue();
             return passes() > before + 1;
         });
@@ -60,7 +99,7 @@ final class OldClient implements AutoCloseable {
         return Long.parseLong(printed("token "));
     }
 
-    /** The tables in the topology that the program got at its start, as in {@code [a, b]}. */
+    /** The tables in the topology that the Java program got at its start, as in {@code [a, b]}. */
     String visibleTables() {
         return printed("sees ");
     }

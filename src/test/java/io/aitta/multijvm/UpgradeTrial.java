@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.ObjectArrays;
 import io.aitta.Await;
+import io.aitta.client.KeyRange;
 import io.aitta.client.Lease;
+import io.aitta.client.SetOptions;
 import io.aitta.common.Release;
+import io.aitta.multijvm.OldClient.Installation;
+import io.aitta.multijvm.OldClient.Language;
 import io.aitta.multijvm.UpgradeData.Tenant;
 import io.aitta.platform.config.Directories;
 import io.aitta.platform.security.Tokens;
@@ -19,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -69,6 +74,7 @@ public final class UpgradeTrial {
 
     private final Build current = new Build(Release.CURRENT.name(), Optional.empty());
     private final Build previous;
+    private final Installation previousClients;
     private final int rate;
     private final Path directory;
     private final String backup;
@@ -77,6 +83,7 @@ public final class UpgradeTrial {
     private final SoakLog log = new SoakLog();
     private final UpgradeData data = new UpgradeData(LOAD_TABLE);
     private final List<Tenant> tenants = new ArrayList<>();
+    private final Map<Language, OldClient> oldClients = new EnumMap<>(Language.class);
     private final List<Row> rows = new ArrayList<>();
 
     private List<Tenant> tenantsInBackup = List.of();
@@ -87,14 +94,15 @@ public final class UpgradeTrial {
     private Load load;
 
     // These are null until the first step has set them.
-    private OldClient oldClient;
     private String oldClientToken;
     private String oldWriterToken;
     private MoveCounts moves;
 
     private boolean isAborted;
 
-    private UpgradeTrial(Path previousJar, int rate, Path directory) throws IOException {
+    private UpgradeTrial(Installation previousClients, int rate, Path directory) throws IOException {
+        this.previousClients = previousClients;
+        Path previousJar = previousClients.jar();
         String name = previousJar.getFileName().toString().replaceAll("^aitta-|\\.jar$", "");
         this.previous = new Build(name, Optional.of(previousJar.toString()));
         this.rate = rate;
@@ -104,13 +112,13 @@ public final class UpgradeTrial {
         Files.writeString(directory.resolve("tokens"), "root " + Tokens.hashed(adminToken) + " admin\n");
     }
 
-    /** @param arguments the jar of the previous release, and the most requests per second */
+    /** @param arguments the components of an {@link Installation}, and the most requests per second */
     public static void main(String[] arguments) {
         boolean hasPassed = false;
         try {
             Path directory = Files.createTempDirectory("aitta-upgrade-trial-").toAbsolutePath();
-            Path previousJar = Path.of(arguments[0]).toAbsolutePath();
-            hasPassed = new UpgradeTrial(previousJar, Integer.parseInt(arguments[1]), directory).run();
+            var previous = new Installation(Path.of(arguments[0]).toAbsolutePath(), Path.of(arguments[1]), arguments[2]);
+            hasPassed = new UpgradeTrial(previous, Integer.parseInt(arguments[3]), directory).run();
         } catch (IOException | RuntimeException | AssertionError failure) {
             failure.printStackTrace();
         }
@@ -126,18 +134,17 @@ public final class UpgradeTrial {
             step("downgrade to " + previous.name(), () -> rollTo(previous, "downgraded"));
             step("upgrade again", () -> rollTo(current, "upgraded-again"));
             step("finalize", this::finalizeUpgrade);
+            step("use a snapshot and a lease", this::useSnapshotAndLease);
             step("watch the balancer", this::watchBalancer);
             step("split tables", this::splitTables);
-            step("pass the lock on", this::passLockOn);
+            step("pass the locks on", () -> List.of(Language.values()).forEach(this::passLockOn));
             step("restore into the upgraded cluster", this::restoreUnderOtherNames);
             step("check the history", () -> load.verify());
             if (load != null) {
                 load.close();
             }
         } finally {
-            if (oldClient != null) {
-                oldClient.close();
-            }
+            oldClients.values().forEach(OldClient::close);
         }
         try (var restored = newCluster("restored")) {
             cluster = restored;
@@ -209,8 +216,7 @@ public final class UpgradeTrial {
         oldWriterToken = createUser(previous, "old-writer", "read-write:" + SCRATCH_TABLE, "--flush");
         aitta(previous, "table", "create", OldClient.TABLE, "--partitions", "2", "--replicas", "3");
         oldClientToken = createUser(previous, "old-client", "read-write:" + OldClient.TABLE);
-        startOldClient();
-        assertThat(oldClient.visibleTables()).isEqualTo("[" + OldClient.TABLE + "]");
+        List.of(Language.values()).forEach(this::startOldClient);
 
         load = Load.paced(cluster, LOAD_TABLE, new Random(), NODES, List.of(), rate, TIMEOUT);
         load.routeRedisClientsTo(cluster.nodes());
@@ -233,9 +239,14 @@ public final class UpgradeTrial {
         }
     }
 
-    private void startOldClient() {
-        oldClient = new OldClient(previous.classPath().orElseThrow(), cluster, oldClientToken, directory, TIMEOUT);
-        oldClient.awaitProgress();
+    private OldClient startOldClient(Language language) {
+        var client = new OldClient(language, previousClients, cluster, oldClientToken, directory, TIMEOUT);
+        oldClients.put(language, client);
+        client.awaitProgress();
+        if (language == Language.JAVA) {
+            assertThat(client.visibleTables()).isEqualTo("[" + OldClient.TABLE + "]");
+        }
+        return client;
     }
 
     /** Restarts one node after the other with a build. That build then writes a new table, for later steps to read. */
@@ -252,15 +263,13 @@ public final class UpgradeTrial {
             transferPrimary(LOAD_TABLE, 0, node);
             verifyReplicasOn(node);
             load.awaitProgress();
-            oldClient.awaitProgress();
+            oldClients.values().forEach(OldClient::awaitProgress);
             moves.update();
             log.say("%s runs %s", node, build.name());
         }
         UpgradeData.flush(cluster.node(1), SCRATCH_TABLE, oldWriterToken);
         if (build == current) {
-            assertThat(tryLock(Duration.ofSeconds(1)))
-                    .as("a lock that the old client holds")
-                    .isEmpty();
+            oldClients.keySet().forEach(this::verifyLockIsHeld);
         }
         createTenant(build, newTable);
         verifyCluster(tenants);
@@ -268,11 +277,15 @@ public final class UpgradeTrial {
 
     private void finalizeUpgrade() {
         String prefixGrant = "read-write:" + SCRATCH_TABLE + "/own:";
-        var tooEarly = shell().run("user", "create", "watcher", "monitor");
-        assertThat(tooEarly.status())
-                .as("the exit code for the role monitor before the finalization")
-                .isNotZero();
-        assertThat(tooEarly.err()).contains("not finalized");
+        for (String line :
+                List.of("user create watcher monitor", "-t sharded snapshot take", "-t sharded lease grant 1m")) {
+            var tooEarly = shell().runLine(line);
+            log.say("aitta %s: %s", line, tooEarly.err().strip());
+            assertThat(tooEarly.status())
+                    .as("the exit code of 'aitta %s' before the finalization", line)
+                    .isNotZero();
+            assertThat(tooEarly.err()).contains("not finalized", "aitta upgrade status");
+        }
 
         log.say("%s", aitta(current, "upgrade", "finalize", "--yes").strip());
         clusterVersion = Release.CURRENT.maxVersion();
@@ -292,6 +305,30 @@ public final class UpgradeTrial {
             verifyReplicasOn(node);
             load.awaitProgress();
         }
+        verifyCluster(tenants);
+    }
+
+    /** In a table that the previous release has created and filled. Afterwards, it has the same keys as before. */
+    private void useSnapshotAndLease() {
+        var table = cluster.client(TIMEOUT).table("sharded");
+        long keys = table.countExactly(KeyRange.all()).await().keys();
+        int attached = 16;
+        String lease = table.grantLease(Duration.ofHours(1)).await();
+        for (int i = 0; i < attached; i++) {
+            table.set("leased-" + i, "here", SetOptions.DEFAULT.attachedTo(lease)).await();
+        }
+        assertThat(table.keepAlive(lease).await()).as("the lease is alive").isTrue();
+        try (var snapshot = table.snapshot()) {
+            table.revokeLease(lease).await();
+            assertThat(table.countExactly(KeyRange.all()).await().keys())
+                    .as("the keys after the end of the lease")
+                    .isEqualTo(keys);
+            assertThat(snapshot.countExactly(KeyRange.all()).await().keys())
+                    .as("the keys in the snapshot")
+                    .isEqualTo(keys + attached);
+            assertThat(snapshot.get("string").await().orElseThrow().utf8()).isEqualTo("hello");
+        }
+        oldClients.values().forEach(OldClient::awaitProgress);
         verifyCluster(tenants);
     }
 
@@ -320,7 +357,7 @@ public final class UpgradeTrial {
 
     /**
      * The previous release has written these tables. From now on, reading all keys of {@code default} takes the coordinator.
-     * The old client must learn of its table's new partitions from a topology that is filtered for its token.
+     * The old Java client must learn of its table's new partitions from a topology that is filtered for its token.
      */
     private void splitTables() {
         for (String table : List.of("default", OldClient.TABLE)) {
@@ -328,35 +365,39 @@ public final class UpgradeTrial {
         }
         awaitHealthy();
         load.awaitProgress();
-        oldClient.awaitProgress();
+        oldClients.values().forEach(OldClient::awaitProgress);
         verifyCluster(tenants);
     }
 
     /** The lock goes from the old client to a client of this build, and then to an old client that has just started. */
-    private void passLockOn() {
-        assertThat(tryLock(Duration.ofSeconds(1)))
-                .as("a lock that the old client holds")
-                .isEmpty();
-        oldClient.stop();
-        log.say("the client of %s has held its lock for %d passes", previous.name(), oldClient.passes());
+    private void passLockOn(Language language) {
+        var holder = oldClients.get(language);
+        verifyLockIsHeld(language);
+        holder.stop();
+        log.say("the %s client of %s has held its lock for %d passes", language, previous.name(), holder.passes());
         long token;
-        try (var lease = tryLock(TIMEOUT).orElseThrow()) {
+        try (var lease = tryLock(language, TIMEOUT).orElseThrow()) {
             token = lease.token();
         }
-        assertThat(token).as("the new client's fencing token").isGreaterThan(oldClient.fencingToken());
-        startOldClient();
-        assertThat(oldClient.fencingToken())
-                .as("the old client's next fencing token")
+        assertThat(token).as("the new client's fencing token").isGreaterThan(holder.fencingToken());
+        var next = startOldClient(language);
+        assertThat(next.fencingToken())
+                .as("the next fencing token of the old %s client", language)
                 .isGreaterThan(token);
-        assertThat(oldClient.visibleTables()).isEqualTo("[" + OldClient.TABLE + "]");
-        oldClient.stop();
+        next.stop();
     }
 
-    private Optional<Lease> tryLock(Duration wait) {
+    private void verifyLockIsHeld(Language language) {
+        assertThat(tryLock(language, Duration.ofSeconds(1)))
+                .as("a lock that the old %s client holds", language)
+                .isEmpty();
+    }
+
+    private Optional<Lease> tryLock(Language language, Duration wait) {
         try {
             return cluster.client(TIMEOUT)
                     .table(OldClient.TABLE)
-                    .mutex(OldClient.LOCK)
+                    .mutex(language.lock())
                     .tryAcquire(wait);
         } catch (InterruptedException e) {
             throw new AssertionError(e);

@@ -42,7 +42,8 @@ final class OldClient implements AutoCloseable {
                 case JAVA -> {
                     var command = Program.command(jar.toString());
                     // The source file takes the place of the main class.
-                    command.set(command.size() - 1, source("OldApplication.java").toString());
+                    command.set(
+                            command.size() - 1, source("OldApplication.java").toString());
                     yield command;
                 }
                 case PYTHON -> List.of(python, source("old_application.py").toString());

@@ -117,7 +117,8 @@ public final class UpgradeTrial {
         boolean hasPassed = false;
         try {
             Path directory = Files.createTempDirectory("aitta-upgrade-trial-").toAbsolutePath();
-            var previous = new Installation(Path.of(arguments[0]).toAbsolutePath(), Path.of(arguments[1]), arguments[2]);
+            var previous =
+                    new Installation(Path.of(arguments[0]).toAbsolutePath(), Path.of(arguments[1]), arguments[2]);
             hasPassed = new UpgradeTrial(previous, Integer.parseInt(arguments[3]), directory).run();
         } catch (IOException | RuntimeException | AssertionError failure) {
             failure.printStackTrace();
@@ -315,7 +316,8 @@ public final class UpgradeTrial {
         int attached = 16;
         String lease = table.grantLease(Duration.ofHours(1)).await();
         for (int i = 0; i < attached; i++) {
-            table.set("leased-" + i, "here", SetOptions.DEFAULT.attachedTo(lease)).await();
+            table.set("leased-" + i, "here", SetOptions.DEFAULT.attachedTo(lease))
+                    .await();
         }
         assertThat(table.keepAlive(lease).await()).as("the lease is alive").isTrue();
         try (var snapshot = table.snapshot()) {

@@ -136,7 +136,8 @@ final class Version7Fixtures {
         Await.until(
                 "the snapshot has expired",
                 LIMIT,
-                () -> catchThrowable(() -> table.atSnapshot(snapshot).get("plain").await())
+                () -> catchThrowable(() ->
+                                        table.atSnapshot(snapshot).get("plain").await())
                                 instanceof AittaException.Rejected gone
                         && gone.reason() == ErrorReason.SNAPSHOT_EXPIRED);
         try (var now = table.snapshot()) {
@@ -152,7 +153,8 @@ final class Version7Fixtures {
             assertThat(table.keepAlive(lease).await()).isTrue();
             assertThat(table.countExactly(KeyRange.all()).await().keys()).isEqualTo(1 + 2 * ATTACHED_KEYS);
             table.revokeLease(lease).await();
-            assertThat(send(node, List.of("SELECT " + TABLE, "KEYS *")).getLast()).endsWith(" [plain]");
+            assertThat(send(node, List.of("SELECT " + TABLE, "KEYS *")).getLast())
+                    .endsWith(" [plain]");
         }
     }
 

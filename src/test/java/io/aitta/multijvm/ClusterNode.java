@@ -26,6 +26,7 @@ final class ClusterNode extends TestNode {
     final String id;
 
     private final Path logFile;
+    private final List<String> ownJvmOptions = new ArrayList<>();
     private Optional<Path> patch = Optional.empty();
     private Optional<String> previousRelease = Optional.empty();
 
@@ -64,6 +65,7 @@ final class ClusterNode extends TestNode {
 
     private List<String> withClassPath(List<String> jvmOptions) {
         var options = new ArrayList<>(jvmOptions);
+        options.addAll(ownJvmOptions);
         String classPath = previousRelease.orElseGet(NodeClasses::classPath);
         options.addAll(List.of("-cp", patch.map(classes -> classes + ":").orElse("") + classPath));
         options.addAll(HugePages.option());
@@ -77,6 +79,11 @@ final class ClusterNode extends TestNode {
     @Override
     public void start() {
         NodeLogs.into(logFile, super::start);
+    }
+
+    /** Gives a forked node an option that the others do not have, from its next start on. */
+    void addJvmOption(String option) {
+        ownJvmOptions.add(option);
     }
 
     /** @param classes replace those of this build from the next start on: see {@link NextRelease} */

@@ -21,9 +21,10 @@ import picocli.CommandLine.Spec;
         usageHelpWidth = 100,
         description = {
             "Runs four nodes with production JVM settings and the Helm chart's memory, under a mixed load and random "
-                    + "faults. The load has transactions across partitions, writes that are retried with request ids, a "
-                    + "contended lock, a search index and an encrypted continuous backup. Beside the nodes, it runs the "
-                    + "simulators with fresh seeds.",
+                    + "faults. The load has transactions across partitions and as functions, snapshots, leases, writes that "
+                    + "are retried with request ids, a contended lock, a search index and an encrypted continuous backup. "
+                    + "The clock of node n2 steps every 70 seconds, and is wrong by up to 30 days. Beside the nodes, the "
+                    + "simulators run with fresh seeds.",
             "Each round creates a table, changes a node's weight for the balancer, checks the history of the clients and "
                     + "the backup, restores and merges the table, drops it, and samples the nodes. The run fails if a check "
                     + "fails, if heap, threads, descriptors or files keep growing, or if disk use has no plateau in the "

@@ -37,7 +37,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * The real nodes of a {@link Soak}, and its rounds. In a round, a {@link Load} uses a new table while replicas move and
  * {@link RandomFaults} strike. Its history is then checked and dropped with the table, so the checkers' memory does not depend on
  * the length of the run. The {@link SoakApplication}s use one table for the whole run, so that leaks of a partition add up.
- * So do a {@link RetryingWriter} and the {@link LockContenders}.
+ * So do a {@link RetryingWriter}, the {@link LockContenders} and the {@link SoakMetadata}. One node has a {@link WrongClock}.
  * A {@link BackupProcess} follows all tables, and is checked after each round. Each round's table is also restored over
  * that of the previous round, and merged.
  */
@@ -76,6 +76,7 @@ final class SoakCluster implements AutoCloseable {
     private final List<SoakApplication> applications = new ArrayList<>();
     private final RetryingWriter writer;
     private final LockContenders lock = new LockContenders(LASTING_TABLE);
+    private final SoakMetadata metadata = new SoakMetadata();
     /** Null until the nodes have started. */
     private MoveCounts moves;
 
@@ -93,6 +94,7 @@ final class SoakCluster implements AutoCloseable {
                 directory.resolve("logs"));
         cluster.allowDelay(TIMEOUT);
         survivor = cluster.node(1);
+        cluster.node(2).addJvmOption(WrongClock.option(directory.resolve("build/wrong-clock.jar")));
         writer = new RetryingWriter(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong()));
         samples = new SoakSamples(cluster, survivor, directory.resolve("samples.csv"));
         admin = AittaClient.builder()
@@ -106,13 +108,13 @@ final class SoakCluster implements AutoCloseable {
         var values = new YAMLMapper().readTree(valuesFile.toFile());
         String limit = values.at("/resources/limits/memory").asText();
         long memoryBytes = ConfigFactory.parseMap(Map.of("limit", limit)).getBytes("limit");
-        var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+ExitOnOutOfMemoryError"));
+        var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes));
         jvm.add("-XX:ActiveProcessorCount=" + cores);
         // The JVM's own threads follow the real machine. Twelve compilers in each node would starve a small one.
         int realCores = Math.min(cores, Cores.ofMachine());
         jvm.add("-XX:CICompilerCount=" + Math.max(2, realCores / 2));
         jvm.add("-XX:ParallelGCThreads=" + realCores);
-        jvm.addAll(LauncherOptions.COLLECTOR);
+        jvm.addAll(LauncherOptions.NODE);
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
         var store = new StoreSizing(memoryBytes, memoryBytes / 2);
@@ -137,6 +139,16 @@ final class SoakCluster implements AutoCloseable {
         settle();
         moves = new MoveCounts(admin.admin());
         log.say("%d nodes are ready", NODES);
+    }
+
+    /** Without this, a clock that the {@link WrongClock} has missed would go unnoticed. */
+    private void awaitClockFinding() {
+        var shell = new Shell(survivor.endpoint().toString());
+        Await.pollingSlowly(
+                () -> "aitta check reports the wrong clock",
+                TIMEOUT,
+                () -> shell.run("check").out().lines().anyMatch(line -> line.matches(".*n2.* has a clock that is .*")));
+        log.say("aitta check reports the wrong clock of n2");
     }
 
     void run() {
@@ -165,10 +177,12 @@ final class SoakCluster implements AutoCloseable {
         }
         log.check("the applications", () -> SoakApplication.verify(applications, log));
         log.check("the request ids", () -> writer.verify(log));
+        log.check("the metadata", () -> metadata.verify(admin.table(LASTING_TABLE), cluster.nodes(), TIMEOUT, log));
         log.say("%s; %d maintenances have started no repair; in all, %s", lock, maintenances, moves);
         if (moves.count(MoveCause.MOVE_CAUSE_BALANCE) == 0) {
             log.fail("the balancer has never moved a replica, although a node's weight has changed");
         }
+        log.check("the wrong clock", this::awaitClockFinding);
         log.check("the comparison of replicas", this::compareReplicas);
         log.say("%d histories were too entangled to judge", undecidedHistories);
         log.say("the largest classes in the heap of %s:%n%s", survivor, survivor.heapHistogram(10));
@@ -255,6 +269,8 @@ final class SoakCluster implements AutoCloseable {
                 var confined = proxy.connect()) {
             var others = new ArrayList<Load.Client>(applications);
             others.add(writer);
+            others.addAll(metadata.clients(
+                    () -> cluster.client(AittaClient.DEFAULT_DEADLINE).table(LASTING_TABLE), random));
             others.add(lock.contender(confined, new Random(random.nextLong())));
             for (int i = 0; i < 2; i++) {
                 others.add(lock.contender(cluster.client(AittaClient.DEFAULT_DEADLINE), new Random(random.nextLong())));

@@ -24,7 +24,8 @@ record LoadPlacement(TableInfo table, long bytes, Map<String, Long> available) {
         Validation.rejectIf(
                 usable.isEmpty(),
                 ErrorReason.NOT_ENOUGH_NODES,
-                "no node can take table '" + table.name() + "': all are down, are being drained or have the weight 0");
+                "no node can take table '" + table.name()
+                        + "': all are down, in maintenance or being drained, or have the weight 0");
         var nodes = new ArrayList<>(usable);
         var partitions = place(nodes);
         for (var full = firstFull(nodes, partitions); full.isPresent(); full = firstFull(nodes, partitions)) {

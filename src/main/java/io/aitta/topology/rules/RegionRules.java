@@ -115,8 +115,10 @@ public final class RegionRules {
                 zonesOfNodes.size() < majority,
                 ErrorReason.NOT_ENOUGH_NODES,
                 "table '" + table.name() + "' needs " + Descriptions.count((int) majority, "node") + " in "
-                        + String.join(", ", table.voterZones()) + " for a majority of its voters; up, not being drained"
-                        + " and with a weight above 0: " + zonesOfNodes.size() + ". Start more nodes there");
+                        + String.join(", ", table.voterZones())
+                        + " for a majority of its voters; up, not being drained,"
+                        + " not in maintenance and with a weight above 0: " + zonesOfNodes.size()
+                        + ". Start more nodes there");
         // Voters are spread evenly over zones, so only this ensures that each partition has one in the primary zones.
         long otherZones = zonesOfNodes.stream()
                 .filter(zone -> !table.isPrimaryZone(zone))

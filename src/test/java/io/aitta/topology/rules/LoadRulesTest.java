@@ -10,6 +10,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.topology.LoadInfo;
 import io.aitta.topology.TopologyCommand;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,6 +52,17 @@ class LoadRulesTest {
     private long beginSwitch() {
         cluster.accept(step().setBeginSwitch(true).build());
         return load().switchEpoch();
+    }
+
+    @Test
+    void theRejectionForLackOfNodesNamesMaintenanceAsACause() {
+        var node = List.of(id("n1"));
+        var maintenance =
+                AdminRequests.beginMaintenance(cluster.topology(), node, Duration.ofMinutes(1), false).toBuilder();
+        maintenance.getRequestBuilder().setAllowDowntime(true);
+        cluster.accept(maintenance.build());
+        var load = TopologyDriver.byAdmin(begin(LoadMode.LOAD_MODE_OVERWRITE).build(), Set.copyOf(node));
+        assertThat(cluster.rejected(load).message()).contains("no node can take table 't'", "in maintenance");
     }
 
     @Test

@@ -81,7 +81,8 @@ class RegionRulesTest {
     @Test
     void zonesThatCannotHoldAMajorityOrAPrimaryAreRejected() {
         assertThat(cluster.rejected(place("north", Map.of())).message()).startsWith("no node is in zone 'north'");
-        assertThat(cluster.rejected(place("east.a", Map.of())).message()).contains("needs 2 nodes in east.a");
+        assertThat(cluster.rejected(place("east.a", Map.of())).message())
+                .contains("needs 2 nodes in east.a", "not in maintenance");
         assertThat(cluster.rejected(place("east", Map.of("west", 3))).reason()).isEqualTo(NOT_ENOUGH_NODES);
         assertThat(cluster.rejected(byAdmin(moveToRegion("west"), cluster.upBut("w2")))
                         .reason())

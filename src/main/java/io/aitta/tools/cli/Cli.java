@@ -118,7 +118,9 @@ final class Cli implements AutoCloseable {
     }
 
     private int execute(CommandLine root, String... words) {
-        if (Arrays.stream(words).anyMatch(word -> word.indexOf(NOT_UTF8) >= 0)) {
+        if (Arrays.stream(words)
+                .anyMatch(word -> word.indexOf(NOT_UTF8) >= 0
+                        || !StandardCharsets.UTF_8.newEncoder().canEncode(word))) {
             return fail(
                     root,
                     ExitStatus.BAD_INPUT,

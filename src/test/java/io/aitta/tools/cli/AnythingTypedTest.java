@@ -118,10 +118,17 @@ class AnythingTypedTest {
             var result = shell.withInput(one(WORDS, random)).run(line);
             boolean isSentence = !TRACE.matcher(result.err()).find();
             if (!isSentence || result.status() < 0 || result.status() > 4) {
-                wrong.add(seed + ": " + List.of(line) + " ended with " + result.status() + ", " + result.err());
+                String failure = seed + ": " + List.of(line) + " ended with " + result.status() + ", " + result.err();
+                // Maven's reports would cut the message at a NUL.
+                wrong.add(failure.replace("\0", "\\0"));
             }
         }
         assertThat(wrong).isEmpty();
+    }
+
+    @Test
+    void halfACharacterIsBadInput() {
+        new Shell(aitta.endpoint().toString()).run("mdel", "\ud83d").fails(2, "with --file or --hex\n");
     }
 
     private static void collect(CommandLine command, List<CommandSpec> into) {

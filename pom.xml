@@ -699,6 +699,15 @@
         <aitta.nightly>true</aitta.nightly>
         <aitta.excluded>unused</aitta.excluded>
       </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <!-- The two tables of SizeDifferentialTest's largest requests take almost 1 GiB. -->
+            <configuration><argLine>${aitta.test.jvm} -Xmx2g</argLine></configuration>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <!-- mvn verify -Ptiming: a benchmark for an idle machine. It enforces the time limits that the documentation states. -->

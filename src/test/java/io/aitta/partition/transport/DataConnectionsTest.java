@@ -242,7 +242,8 @@ class DataConnectionsTest {
                 Await.until("the message arrives or is lost", () -> !two.received.isEmpty() || !one.lost.isEmpty());
             } while (two.received.poll() == null);
         }
-        // A message is released only after its delivery. A test that delays releases would otherwise keep these charged.
+        // A message is released only after its delivery. A test that delays releases would otherwise keep these
+        // charged.
         Await.until("their memory is free", () -> two.connections.incomingBytes() == 0);
     }
 

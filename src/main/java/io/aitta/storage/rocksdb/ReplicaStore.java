@@ -144,9 +144,7 @@ public interface ReplicaStore {
      * The rows as of now, for reads of single keys on any thread. Unlike a {@link View}, it is cheap to open, but keeps
      * recently written rows on the heap. So it must be closed within seconds.
      */
-    default Snapshot snapshot() {
-        throw new UnsupportedOperationException("this store has no snapshots");
-    }
+    Snapshot snapshot();
 
     /**
      * Like {@link #snapshot}, but keeps no rows on the heap, so it may stay open for long. Its readers may be passed from
@@ -254,9 +252,7 @@ public interface ReplicaStore {
          * @param isLate checked between reads; the sampling stops when it returns true
          * @return false if the sample is incomplete because it was late, and must not be used
          */
-        default boolean sample(KeySpan span, Picks picks, BooleanSupplier isLate, Consumer<SizeSampler.Leaf> leaves) {
-            throw new UnsupportedOperationException("this store has no rows to sample");
-        }
+        boolean sample(KeySpan span, Picks picks, BooleanSupplier isLate, Consumer<SizeSampler.Leaf> leaves);
 
         /**
          * Reads all rows of collections and chunked strings, then all keys; both parts go bucket by bucket. Expired
@@ -302,9 +298,7 @@ public interface ReplicaStore {
          * @param maxBytes the approximate size of the rows
          * @return the row key at which to continue, which may belong to the next partition; empty after the table's last bucket
          */
-        default byte[] copyRows(byte[] from, int maxBytes, RowSink sink) {
-            throw new UnsupportedOperationException("this store has no rows to copy");
-        }
+        byte[] copyRows(byte[] from, int maxBytes, RowSink sink);
 
         @Override
         void close();

@@ -143,6 +143,11 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
+    public Snapshot snapshot() {
+        throw new UnsupportedOperationException("snapshot");
+    }
+
+    @Override
     public PinnedState pin() {
         throw new UnsupportedOperationException("pin");
     }

@@ -109,6 +109,11 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
+    public Snapshot snapshot() {
+        throw new UnsupportedOperationException("snapshot");
+    }
+
+    @Override
     public PinnedState pin() {
         throw new UnsupportedOperationException("pin");
     }

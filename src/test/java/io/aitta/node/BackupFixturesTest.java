@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Lists, verifies and restores the backups that each release has written, and compares every key. Each location has a
- * full and an incremental backup. {@link DataFixturesTest} writes them.
+ * full and an incremental backup. {@link DataFixturesWriter} writes them.
  */
 @Tag("slow")
 @Timeout(300)

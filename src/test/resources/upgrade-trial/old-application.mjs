@@ -15,7 +15,8 @@ await using client = await connect(process.env.AITTA_ENDPOINTS, { token: process
 const table = client.table(process.env.TABLE);
 await using lease = await table.lock(process.env.LOCK, { leaseMs: 30_000 });
 console.log(`token ${lease.token}`);
-let count = await table.increment(COUNTER);
+const first = await table.increment(COUNTER);
+let count = first;
 using watch = await table.watch({ key: COUNTER });
 const changes = watch[Symbol.asyncIterator]();
 while (!isStopped) {
@@ -23,8 +24,12 @@ while (!isStopped) {
   // The keys lie in all partitions.
   const fenced = await table.transaction({ when: [lease.ifHeld], then: [{ set: `node-${count % 64n}`, value: `${count}` }] });
   assert(fenced.succeeded && lease.held, 'the lock must be held');
-  const { value: change } = await changes.next();
-  assert.equal(`${change.value}`, `${count}`);
+  let seen;
+  // A watch begins at the position of a replica, which may lag.
+  do {
+    seen = BigInt(`${(await changes.next()).value.value}`);
+  } while (seen <= first && count === first + 1n);
+  assert.equal(seen, count);
   console.log(`pass ${count}`);
   await sleep(500);
 }

@@ -1,5 +1,6 @@
 """Like OldApplication.java, with the Python client of the previous release. Its watch must also have each increment once."""
 
+import itertools
 import os
 import select
 import sys
@@ -13,8 +14,10 @@ with aitta.Client(os.environ["AITTA_ENDPOINTS"], token=os.environ["TOKEN"]) as c
     table = client.table(os.environ["TABLE"])
     with table.lock(os.environ["LOCK"], lease=30) as lease:
         print("token", lease.token, flush=True)
-        count = table.increment(COUNTER, 1)
-        with table.watch(key=COUNTER) as changes:
+        count = first = table.increment(COUNTER, 1)
+        with table.watch(key=COUNTER) as watch:
+            # A watch begins at the position of a replica, which may lag.
+            changes = itertools.dropwhile(lambda change: int(change.value) <= first, watch)
             while not select.select([sys.stdin], [], [], 0.5)[0]:
                 count += 1
                 assert table.increment(COUNTER, 1) == count, "an increment must count once"

@@ -64,7 +64,7 @@ final class RangeDeletion {
                     keys.add(RowLayout.keyIn(key));
                     bytes[0] += key.length;
                     return bytes[0] <= LISTED_BYTES_PER_BUCKET
-                            && !LeaseKeys.hasPrefix(keys.getLast())
+                            && !LeaseKeys.contains(keys.getLast())
                             && rows.hasHeadroom()
                             && PackedRows.separateRows(rows.parse(StoredValue.parser(), row)) == 0;
                 });

@@ -304,11 +304,11 @@ final class WriteView extends KeySpace {
         add(change);
     }
 
-    /** Clients may name some keys, so that they can read or delete them, but must not create them. */
+    /** Clients may name the empty key, which is always missing, but must not create it. */
     private static void requireStorable(ByteString key) {
         if (key.isEmpty()) {
             throw new MeteredRows.LimitExceeded(ErrorReason.REQUEST_TOO_LARGE, "a key has at least one byte");
-        } else if (LeaseKeys.hasPrefix(key)) {
+        } else if (LeaseKeys.contains(key)) {
             throw new MeteredRows.LimitExceeded(ErrorReason.MALFORMED_REQUEST, LeaseKeys.RESERVED);
         }
     }

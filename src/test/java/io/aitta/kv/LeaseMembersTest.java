@@ -86,23 +86,6 @@ class LeaseMembersTest {
     }
 
     @Test
-    void anOlderKeyWithTheReservedPrefixCanBeListedReadRenamedAndDeleted() {
-        var set = LeaseKeys.of("set");
-        var string = LeaseKeys.of(LEASE + "0");
-        storeAsOlderRelease(set, "sadd");
-        storeAsOlderRelease(string, "set");
-
-        assertThat(keys()).isEqualTo(2);
-        assertThat(table.run("sadd", set, "y").getRedis().getInteger()).isOne();
-        assertThat(table.run("rename", set, "renamed").getRedis().getText().toStringUtf8())
-                .isEqualTo("OK");
-        assertThat(Commands.texts(table.run("smembers", "renamed").getRedis())).containsExactly("x", "y");
-        assertThat(table.run("getdel", string).getRedis().getText().toStringUtf8())
-                .isEqualTo("x");
-        assertThat(keys()).isOne();
-    }
-
-    @Test
     void anOlderKeyWithTheNameOfALeaseIsNoLease() {
         String id = "f".repeat(32);
         var key = LeaseKeys.of(id);

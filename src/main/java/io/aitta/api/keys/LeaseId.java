@@ -4,15 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import io.aitta.api.ApiException;
-import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.HexFormat;
+import java.util.regex.Pattern;
 
 /**
  * The id of a lease: in hexadecimal, 8 random bytes, 4 with the duration, and 4 of a hash of those and of the user's name. So any node
  * can tell whose lease it is, and a user who has learned the id of another's lease can neither keep, fill nor revoke it.
  */
 public record LeaseId(String text) {
+    private static final Pattern TEXT = Pattern.compile("[0-9a-f]{32}");
     private static final HexFormat HEX = HexFormat.of();
     private static final int MILLIS_AT = 16;
     private static final int USER_AT = 24;
@@ -24,11 +25,15 @@ public record LeaseId(String text) {
 
     /** @throws ApiException if the text is not an id */
     public static LeaseId parse(String text, String field) {
-        if (!LeaseKeys.ID.matcher(text).matches()) {
+        if (!isValid(text)) {
             throw ApiException.inField(
                     ErrorReason.BAD_LEASE, field, "a lease has the 32 hexadecimal digits that GrantLease has returned");
         }
         return new LeaseId(text);
+    }
+
+    public static boolean isValid(String text) {
+        return TEXT.matcher(text).matches();
     }
 
     private static String hashOf(String start, String user) {

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.ByteString;
+import io.aitta.api.keys.LeaseId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.Claim;
@@ -106,8 +107,9 @@ public final class LeaseReaper {
 
     /** A record that has had a version for at least this many nanoseconds. */
     private record Unchanged(LockKeys keys, Claim claim, long version, long nanos) {
+        /** A node of release 0.6.0 grants a lock with any name, and that must not stop the reaper. */
         private boolean isOfLock() {
-            return !LeaseKeys.contains(keys.key());
+            return !(LeaseKeys.contains(keys.key()) && LeaseId.isValid(LeaseKeys.idIn(keys.key())));
         }
 
         boolean isDue(long millisSinceRecovery) {

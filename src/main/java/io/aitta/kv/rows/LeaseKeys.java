@@ -5,7 +5,6 @@ import io.aitta.common.KeyHash;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -13,22 +12,19 @@ import java.util.stream.Stream;
  * replication, transactions, backups and loads. But no request of a client may name it, no range has it, and no range deletion
  * or flush removes it: the partitions are flushed one by one, so a key that is attached meanwhile would otherwise lose its lease and stay
  * forever.
- *
- * <p>Release 0.6.0 may have stored other keys with the same prefix. Their owners can read, rename and delete them. But range deletions spare
- * the whole {@link #SPAN}, so no new key may {@linkplain #hasPrefix have the prefix}.
  */
 public final class LeaseKeys {
-    /** No UTF-8 text has its first byte. Its hash tag lets a scan find all leases of a table with one seek. */
-    private static final ByteString PREFIX = ByteString.copyFrom("\u00ff{aitta-leases}", StandardCharsets.ISO_8859_1);
+    /**
+     * Its hash tag lets a scan find all leases of a table with one seek. Releases up to 0.6.0 have accepted any key, so the rest is a
+     * random number of 128 bits, which none of their keys has by chance. It is stored, and must never change.
+     */
+    private static final ByteString PREFIX =
+            ByteString.copyFrom("\u00ff{aitta-leases}94UPMDzs6occoELjUqwYCp", StandardCharsets.ISO_8859_1);
 
     public static final KeySpan SPAN = KeySpan.ofPrefix(PREFIX);
 
     /** The message that rejects a client's key. */
-    public static final String RESERVED =
-            "the keys that begin with the byte 0xFF and '{aitta-leases}' are reserved for leases; use another key";
-
-    /** The id of a lease. */
-    public static final Pattern ID = Pattern.compile("[0-9a-f]{32}");
+    public static final String RESERVED = "this key is reserved for leases; use another key";
 
     private static final int BUCKET = KeyHash.bucketOf(PREFIX.toByteArray());
 
@@ -51,13 +47,8 @@ public final class LeaseKeys {
         return key.substring(PREFIX.size()).toStringUtf8();
     }
 
-    public static boolean hasPrefix(ByteString key) {
-        return key.size() >= PREFIX.size() && key.byteAt(0) == PREFIX.byteAt(0) && key.startsWith(PREFIX);
-    }
-
-    /** Whether this is the key of a lease. */
     public static boolean contains(ByteString key) {
-        return hasPrefix(key) && ID.matcher(idIn(key)).matches();
+        return key.size() >= PREFIX.size() && key.byteAt(0) == PREFIX.byteAt(0) && key.startsWith(PREFIX);
     }
 
     /** The parts of a span that have no leases. */

@@ -349,6 +349,24 @@ class KeyLeasesTest {
         assertStillWorks(lease);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aKeyThatOnlyResemblesThatOfALeaseIsOrdinary(boolean isSplit) {
+        String lease = leaseWithOneKey(isSplit);
+        String tag = "\u00ff{aitta-leases}";
+        try (var redis = redis()) {
+            assertThat(redis.call("SET", tag + lease, "x")).isEqualTo("OK");
+            assertThat(redis.call("SADD", tag + "set", "x")).isEqualTo(1L);
+            assertThat(redis.call("GET", tag + lease)).isEqualTo("x");
+            assertThat(keys()).hasSize(3);
+
+            assertThat(redis.call("FLUSHDB")).isEqualTo("OK");
+            assertThat(redis.call("EXISTS", tag + lease, tag + "set")).isEqualTo(0L);
+        }
+        set("a", lease);
+        assertStillWorks(lease);
+    }
+
     private String leaseWithOneKey(boolean isSplit) {
         table = isSplit ? table : aitta.createTable();
         String lease = grant(HOUR);

@@ -67,7 +67,7 @@ final class ChangedKeys {
 
     /** Whether a range deletion covers the key. The result is exact if {@link #mayContain} is false for the key. */
     boolean isInDeletedRange(ByteString key) {
-        return !deleted.isEmpty() && !LeaseKeys.hasPrefix(key) && deleted.contains(comparable(key));
+        return !deleted.isEmpty() && !LeaseKeys.contains(key) && deleted.contains(comparable(key));
     }
 
     /**

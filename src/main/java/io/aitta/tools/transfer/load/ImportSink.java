@@ -5,9 +5,6 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Rejected;
-import io.aitta.kv.rows.LeaseKeys;
-import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.KeyLimits;
 import io.aitta.tools.transfer.Checkpoint;
 import io.aitta.tools.transfer.Pump;
 import io.aitta.tools.transfer.Row;
@@ -91,17 +88,10 @@ public final class ImportSink<O> implements Pump.Sink<O> {
         rejected = problem.isEmpty() ? null : row.key();
         return problem.isEmpty()
                 ? completedFuture(true)
-                : CompletableFuture.failedStage(
-                        new Rejected(Rejected.Kind.BAD_INPUT, reasonOf(row, staged.table.limits()), problem.get()));
-    }
-
-    private static ErrorReason reasonOf(Row rejected, KeyLimits limits) {
-        if (rejected.key().isEmpty()
-                || LeaseKeys.hasPrefix(rejected.key())
-                || rejected.elements().isEmpty()) {
-            return ErrorReason.MALFORMED_REQUEST;
-        }
-        return rejected.key().size() > limits.getKeyBytes() ? ErrorReason.KEY_TOO_LARGE : ErrorReason.VALUE_TOO_LARGE;
+                : CompletableFuture.failedStage(new Rejected(
+                        Rejected.Kind.BAD_INPUT,
+                        problem.get().reason(),
+                        problem.get().message()));
     }
 
     @Override

@@ -9,6 +9,7 @@ import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowSink;
 import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyLimits;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.redis.codec.ElementCodec;
@@ -61,6 +62,9 @@ public final class KeyLoad implements AutoCloseable {
     private final TableSettings limits;
     private final RowSorter parts;
 
+    /** Why a row cannot be loaded. */
+    public record Problem(ErrorReason reason, String message) {}
+
     /**
      * @param directory for temporary files, which take about as much space as the keys and values after LZ4
      * @param memoryBytes the heap for sorting. Each partition that is being loaded takes another fifth of it
@@ -86,7 +90,7 @@ public final class KeyLoad implements AutoCloseable {
      * @param expiresAtMillis in Unix milliseconds, or 0 for never. That of a key's first part counts, and never the row's own time
      * @return the problem, if the row exceeds a limit. All parts of that value are then left out
      */
-    public Optional<String> add(Row row, long expiresAtMillis) {
+    public Optional<Problem> add(Row row, long expiresAtMillis) {
         var problem = check(row);
         if (!row.key().isEmpty() && row.key().size() <= limits.getMaxKeyBytes()) {
             byte[] part = new KeyPart(
@@ -107,30 +111,33 @@ public final class KeyLoad implements AutoCloseable {
         }
     }
 
-    /** The problem that {@link #add} would return. */
-    public Optional<String> check(Row row) {
+    private Optional<Problem> check(Row row) {
         if (row.key().isEmpty()) {
-            return Optional.of("a key has at least one byte");
-        } else if (LeaseKeys.hasPrefix(row.key())) {
-            return Optional.of(LeaseKeys.RESERVED);
+            return problem(ErrorReason.MALFORMED_REQUEST, "a key has at least one byte");
+        } else if (LeaseKeys.contains(row.key())) {
+            return problem(ErrorReason.MALFORMED_REQUEST, LeaseKeys.RESERVED);
         } else if (row.elements().isEmpty()) {
-            return Optional.of("the collection is empty");
+            return problem(ErrorReason.MALFORMED_REQUEST, "the collection is empty");
         } else if (row.key().size() > limits.getMaxKeyBytes()) {
-            return Optional.of(String.format(
-                    Locale.ROOT,
-                    "a key of %,d bytes is more than aitta.limits.key-bytes = %,d",
-                    row.key().size(),
-                    limits.getMaxKeyBytes()));
+            return problem(
+                    ErrorReason.KEY_TOO_LARGE,
+                    String.format(
+                            Locale.ROOT,
+                            "a key of %,d bytes is more than aitta.limits.key-bytes = %,d",
+                            row.key().size(),
+                            limits.getMaxKeyBytes()));
         } else if (row.isString() && row.value().size() > limits.getMaxValueBytes()) {
             String limit = limits.getMaxValueBytes() < limits.getMaxNameBytes()
                     ? "the table's option max-value-bytes"
                     : "the lower of the table's option max-value-bytes and aitta.limits.value-bytes";
-            return Optional.of(String.format(
-                    Locale.ROOT,
-                    "a value of %,d bytes is more than %s = %,d",
-                    row.value().size(),
-                    limit,
-                    limits.getMaxValueBytes()));
+            return problem(
+                    ErrorReason.VALUE_TOO_LARGE,
+                    String.format(
+                            Locale.ROOT,
+                            "a value of %,d bytes is more than %s = %,d",
+                            row.value().size(),
+                            limit,
+                            limits.getMaxValueBytes()));
         }
         try {
             if (row.type() == ValueType.VALUE_TYPE_STRING && !row.isString()) {
@@ -140,8 +147,12 @@ public final class KeyLoad implements AutoCloseable {
             }
             return Optional.empty();
         } catch (RedisException tooLarge) {
-            return Optional.of(tooLarge.withoutCode());
+            return problem(ErrorReason.VALUE_TOO_LARGE, tooLarge.withoutCode());
         }
+    }
+
+    private static Optional<Problem> problem(ErrorReason reason, String message) {
+        return Optional.of(new Problem(reason, message));
     }
 
     /** Roughly the disk space that the keys will take in one replica. */

@@ -212,7 +212,7 @@ public final class RdbImport {
             if (isWithinKey) {
                 keys.add(row, expiresAtMillis)
                         .ifPresentOrElse(
-                                problem -> unsupported(lastDatabase, row.key(), problem),
+                                problem -> unsupported(lastDatabase, row.key(), problem.message()),
                                 () -> tables.warnIfLargeBitmap(lastDatabase, row));
             }
         }

@@ -97,7 +97,7 @@ final class FirstLoad implements AutoCloseable {
         var problem = pending.keys.add(row, expiresAtMillis);
         if (problem.isPresent() && !key.name().equals(pending.lastFailedKey)) {
             pending.lastFailedKey = key.name();
-            fail(key.database(), key.name(), problem.get());
+            fail(key.database(), key.name(), problem.get().message());
         }
     }
 

@@ -89,10 +89,8 @@ class KeyLoadTest {
             keys.add(members("too large", 1_000), 0);
             keys.add(part("malformed", ValueType.VALUE_TYPE_SORTED_SET, 500, i -> Element.of(i, "high")), 0);
             keys.add(members("headless", 500), 0);
-            for (String end : List.of("old", "f".repeat(32))) {
-                assertThat(keys.add(new Row(LeaseKeys.of(end), copyFromUtf8("v"), OptionalLong.empty()), 0))
-                        .hasValueSatisfying(problem -> assertThat(problem).contains("reserved for leases"));
-            }
+            assertThat(keys.add(new Row(LeaseKeys.of("f".repeat(32)), copyFromUtf8("v"), OptionalLong.empty()), 0))
+                    .hasValueSatisfying(problem -> assertThat(problem.message()).contains("reserved for leases"));
             keys.add(part("gap", ValueType.VALUE_TYPE_LIST, 0, Element::of), 0);
             keys.add(part("gap", ValueType.VALUE_TYPE_LIST, 501, Element::of), 0);
         });

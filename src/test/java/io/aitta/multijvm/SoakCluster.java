@@ -8,6 +8,7 @@ import io.aitta.Await;
 import io.aitta.Cores;
 import io.aitta.LauncherOptions;
 import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.BeginMaintenanceRequest;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -247,14 +248,14 @@ final class SoakCluster implements AutoCloseable {
                 .anyMatch(table -> table.getName().equals(name));
     }
 
-    /** Repeats a step between the checks, whose requests may time out on a busy machine. */
+    /** Repeats a step between the checks. It may time out on a busy machine, or be rejected until a migration has caught up. */
     private static void retry(String what, Runnable step) {
         var lastFailure = new AtomicReference<Throwable>();
         Await.until(() -> what + "; the last failure: " + lastFailure, TIMEOUT, () -> {
             try {
                 step.run();
                 return true;
-            } catch (StatusRuntimeException | AssertionError failure) {
+            } catch (AittaException | StatusRuntimeException | AssertionError failure) {
                 lastFailure.set(failure);
                 return false;
             }

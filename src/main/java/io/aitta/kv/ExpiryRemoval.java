@@ -112,11 +112,11 @@ final class ExpiryRemoval {
         return keys.storedRow(entry.key()).filter(value -> Expiry.dueMillis(value) == entry.expiresAtMillis());
     }
 
-    /** Deletes the windows of {@link RequestRows} that have been kept for long enough, if there are any. */
+    /** Deletes the windows of {@link RequestRows} that have been kept for long enough, or logs how long they have been kept. */
     private static void forgetOldRequests(WriteView keys) {
         if (!keys.rows().locked().isAll()) {
             keys.requests()
-                    .dueDeletion()
+                    .dueChange()
                     .ifPresent(change -> keys.log(
                             change.setSlots(SlotRanges.encode(keys.slots())).build()));
         }

@@ -6,19 +6,27 @@ import static io.aitta.kv.rows.RequestRows.SECOND_WINDOW;
 import io.aitta.kv.rows.RequestRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.EffectsOrBuilder;
+import io.aitta.proto.record.v1.RequestPeriod;
 import io.aitta.proto.record.v1.RequestWindows;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * Decides, for one term of a primary, which window of {@link RequestRows} takes new rows, and when a window is deleted.
+ * Decides, for a primary, which window of {@link RequestRows} takes new rows, and when a window is deleted.
  *
- * <p>The term is divided into periods of at least {@link RequestRows#WINDOW_MILLIS}, by the monotonic clock. A period ends with
+ * <p>Time is divided into periods of at least {@link RequestRows#WINDOW_MILLIS}, by the monotonic clock. A period ends with
  * the deletion of the windows that it has not written to, and the next period writes to the window that is empty then. So every row lasts
- * for a whole period, whatever any wall clock shows. A new primary begins a new period. Not thread-safe.
+ * for a whole period, whatever any wall clock shows.
+ *
+ * <p>The log has the age of the period from time to time, and a new primary continues from there. Otherwise a partition whose primaries
+ * change within each period would never delete a row. Not thread-safe.
  */
 final class RequestRetention {
     private static final long PERIOD_NANOS = RequestRows.WINDOW_MILLIS * 1_000_000;
+
+    /** The log gets the period's age only once that has grown by this much. */
+    private static final long AGE_STEP_MILLIS = 10_000;
+
     private static final RequestWindows ALL =
             RequestWindows.newBuilder().setOldest(1).setNewest(SECOND_WINDOW).build();
 
@@ -37,7 +45,11 @@ final class RequestRetention {
     RequestRetention(RequestWindows applied, LongSupplier nanos) {
         this.nanos = nanos;
         logged = applied;
-        if (!RequestRows.isEmpty(applied)) {
+        if (applied.hasPeriod()) {
+            current = applied.getPeriod().getWindow();
+            written = RequestRows.including(written, current);
+            periodBegunNanos = nanos.getAsLong() - applied.getPeriod().getAgeMillis() * 1_000_000L;
+        } else if (!RequestRows.isEmpty(applied)) {
             beginPeriod();
         }
     }
@@ -67,27 +79,45 @@ final class RequestRetention {
     }
 
     void onWrite(Change row) {
-        written = RequestRows.including(
-                written, RequestRows.windowIn(row.getRequest().getKey().toByteArray()));
+        written = RequestRows.including(written, RequestRows.windowIn(row));
     }
 
-    /** The change that ends the period, without its slots; empty if that is not due. */
-    Optional<Change.Builder> dueDeletion() {
-        if (RequestRows.isEmpty(logged) || nanos.getAsLong() - periodBegunNanos < PERIOD_NANOS) {
+    /** The change that ends the period or logs its age, without its slots; empty if neither is due. */
+    Optional<Change.Builder> dueChange() {
+        if (RequestRows.isEmpty(logged)) {
             return Optional.empty();
         }
+        long ageNanos = nanos.getAsLong() - periodBegunNanos;
+        return ageNanos < PERIOD_NANOS ? newAge(Math.toIntExact(ageNanos / 1_000_000)) : Optional.of(deletion());
+    }
+
+    private Optional<Change.Builder> newAge(int millis) {
+        boolean hasOnlyCurrent =
+                RequestRows.isEmpty(written) || (written.getOldest() == current && written.getNewest() == current);
+        if (!isOfVersion7() || !hasOnlyCurrent || millis - logged.getPeriod().getAgeMillis() < AGE_STEP_MILLIS) {
+            return Optional.empty();
+        }
+        var period = RequestPeriod.newBuilder().setWindow(current).setAgeMillis(millis);
+        return Optional.of(Change.newBuilder().setRequestPeriod(period));
+    }
+
+    /** Only a cluster of version 7 has rows in the alternating windows, and so may log that version's fields. */
+    private boolean isOfVersion7() {
+        return logged.getNewest() >= FIRST_WINDOW;
+    }
+
+    private Change.Builder deletion() {
         var change = Change.newBuilder();
         if (RequestRows.isEmpty(written)) {
-            return Optional.of(change.setForgetsRequestsBefore(logged.getNewest() + 1));
+            return change.setForgetsRequestsBefore(logged.getNewest() + 1);
         }
-        // Only a cluster of version 7 has rows in the alternating windows, and so may log this field.
-        if (logged.getNewest() >= FIRST_WINDOW && logged.getNewest() > written.getNewest()) {
+        if (isOfVersion7() && logged.getNewest() > written.getNewest()) {
             change.setForgetsRequestsAfter(written.getNewest());
         }
         if (change.getForgetsRequestsAfter() == 0 || logged.getOldest() < written.getOldest()) {
             change.setForgetsRequestsBefore(written.getOldest());
         }
-        return Optional.of(change);
+        return change;
     }
 
     /** Follows a complete entry. A period also begins with the first rows, and with each run of a load that brings rows. */

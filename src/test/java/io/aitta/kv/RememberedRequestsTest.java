@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RememberedRequestsTest {
     private static final long LAST_MILLI = 3_000_000 * WINDOW_MILLIS - 1;
@@ -50,6 +52,38 @@ class RememberedRequestsTest {
         endPeriod();
         assertThat(requestRows()).isZero();
         assertThat(state.applied.hasRequestWindows()).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {2, 3, 7})
+    void frequentFailoversNeitherShortenTheMemoryNorStopTheDeletion(int minutesPerTerm) {
+        for (int minute = 0; minute < 200; minute++) {
+            if (minute % minutesPerTerm == 0) {
+                state.reload();
+            }
+            state.apply(LAST_MILLI, Operations.removeExpired(10), increment(minute, true));
+            for (int id = Math.max(0, minute - 9); id <= minute; id++) {
+                assertThat(run(increment(id, true), LAST_MILLI).getRedis().getInteger())
+                        .isEqualTo(id + 1);
+            }
+            // The last minute of each term is not logged, so a period takes up to twice as long.
+            assertThat(requestRows()).isLessThanOrEqualTo(41);
+            state.pass(60_000);
+        }
+    }
+
+    @Test
+    void aRowInAnotherWindowOutlastsTheLoggedPeriod() {
+        run(increment(1, true), LAST_MILLI);
+        state.pass(WINDOW_MILLIS - 1_000);
+        run(Operations.removeExpired(10), LAST_MILLI);
+        run(increment(2, false), LAST_MILLI);
+        state.reload();
+        run(Operations.removeExpired(10), LAST_MILLI);
+        state.pass(WINDOW_MILLIS - 1_000);
+        run(Operations.removeExpired(10), LAST_MILLI);
+
+        assertThat(run(increment(2, false), LAST_MILLI).getRedis().getInteger()).isEqualTo(2);
     }
 
     @Test
@@ -111,6 +145,11 @@ class RememberedRequestsTest {
         run(increment(1, false), LAST_MILLI);
         assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
         run(increment(2, false), LAST_MILLI - 2 * WINDOW_MILLIS);
+        state.reload();
+        run(Operations.removeExpired(10), LAST_MILLI);
+        state.pass(WINDOW_MILLIS / 2);
+        run(Operations.removeExpired(10), LAST_MILLI);
+        assertThat(lastEntry().getChangesList()).isEmpty();
         endPeriod();
         assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
     }

@@ -30,7 +30,7 @@ public final class EffectsCodec {
     /** The version of an entry that writes or deletes {@link RequestRows}. */
     public static final int REQUESTS_RECORD_VERSION = 11;
 
-    /** The version of an entry that deletes the later window of {@link RequestRows}. */
+    /** The version of an entry that deletes the later window of {@link RequestRows}, or has the age of their period. */
     public static final int WINDOWS_RECORD_VERSION = 12;
 
     private EffectsCodec() {}
@@ -57,7 +57,7 @@ public final class EffectsCodec {
 
     /** A replica that ignores {@code keeps_requests} has no such rows to keep, so that field needs no version. */
     private static int recordVersionOf(Change change) {
-        if (change.getForgetsRequestsAfter() != 0) {
+        if (change.getForgetsRequestsAfter() != 0 || change.hasRequestPeriod()) {
             return WINDOWS_RECORD_VERSION;
         } else if (change.hasRequest() || change.getForgetsRequestsBefore() != 0) {
             return REQUESTS_RECORD_VERSION;

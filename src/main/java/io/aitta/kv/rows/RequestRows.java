@@ -4,8 +4,10 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.EffectsOrBuilder;
+import io.aitta.proto.record.v1.RequestPeriod;
 import io.aitta.proto.record.v1.RequestWindows;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The rows that remember the outcomes of writes with a request id: {@code bucket 6 window hash}. A row is in the bucket of its
@@ -31,6 +33,11 @@ public final class RequestRows {
     /** The window of a time in Unix milliseconds. At least 1, because 0 stands for no window. */
     public static int windowOf(long millis) {
         return (int) (Math.max(0, millis) / WINDOW_MILLIS) + 1;
+    }
+
+    /** The window of the row that a change writes. */
+    public static int windowIn(Change row) {
+        return windowIn(row.getRequest().getKey().toByteArray());
     }
 
     public static int windowIn(byte[] rowKey) {
@@ -67,8 +74,31 @@ public final class RequestRows {
         return windows.getNewest() == 0;
     }
 
-    /** The windows that may have rows after a log entry. */
+    /** The windows that may have rows after a log entry, and their period. */
     public static RequestWindows after(RequestWindows before, EffectsOrBuilder effects) {
+        var windows = windowsAfter(before, effects);
+        var period = isEmpty(windows) ? null : periodAfter(before, effects);
+        if (period != null) {
+            return windows.toBuilder().setPeriod(period).build();
+        }
+        return windows.hasPeriod() ? windows.toBuilder().clearPeriod().build() : windows;
+    }
+
+    /** Null once a deletion has ended the period, or another window has got a row. */
+    private static @Nullable RequestPeriod periodAfter(RequestWindows before, EffectsOrBuilder effects) {
+        var period = before.hasPeriod() ? before.getPeriod() : null;
+        for (Change change : effects.getChangesList()) {
+            if (change.hasRequestPeriod()) {
+                period = change.getRequestPeriod();
+            } else if (period != null
+                    && (change.hasRequest() ? windowIn(change) != period.getWindow() : forgets(change))) {
+                period = null;
+            }
+        }
+        return effects.hasRequestWindows() ? null : period;
+    }
+
+    private static RequestWindows windowsAfter(RequestWindows before, EffectsOrBuilder effects) {
         var windows = before;
         if (effects.hasRequestWindows()) {
             var ofRun = effects.getRequestWindows();
@@ -76,8 +106,7 @@ public final class RequestRows {
         }
         for (Change change : effects.getChangesList()) {
             if (change.hasRequest()) {
-                windows =
-                        including(windows, windowIn(change.getRequest().getKey().toByteArray()));
+                windows = including(windows, windowIn(change));
             } else if (forgets(change)) {
                 int after = change.getForgetsRequestsAfter();
                 int oldest = Math.max(windows.getOldest(), change.getForgetsRequestsBefore());

@@ -131,6 +131,8 @@ public record EntryDump(String partition, long row, long index, long term, Strin
     private static String describeHidden(Change change, String key) {
         if (change.hasRequest()) {
             return "remember the outcome of a request id for " + key;
+        } else if (change.hasRequestPeriod()) {
+            return "the period of request ids is " + change.getRequestPeriod().getAgeMillis() + " ms old";
         } else if (RequestRows.forgets(change)) {
             return "forget old request ids";
         }

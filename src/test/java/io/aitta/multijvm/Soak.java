@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "%nA lighter run, for a machine with two cores:",
-            "  tools/soak --time 45m --rate 100 --faults 1 --simulators 5",
+            "  tools/soak --time 45m --rate 50 --cores 4 --faults 1 --simulators 0",
             "%nEnvironment:",
             "  TMPDIR   where the run's directory is created. The logs and samples.csv stay there, and",
             "           after a failure also the nodes' data",

@@ -62,7 +62,7 @@ final class RequestRetention {
     private void beginPeriod() {
         periodBegunNanos = nanos.getAsLong();
         written = RequestWindows.getDefaultInstance();
-        current = logged.getNewest() == FIRST_WINDOW ? SECOND_WINDOW : FIRST_WINDOW;
+        current = RequestRows.next(logged);
     }
 
     /** The window for new rows. */
@@ -94,16 +94,13 @@ final class RequestRetention {
     private Optional<Change.Builder> newAge(int millis) {
         boolean hasOnlyCurrent =
                 RequestRows.isEmpty(written) || (written.getOldest() == current && written.getNewest() == current);
-        if (!isOfVersion7() || !hasOnlyCurrent || millis - logged.getPeriod().getAgeMillis() < AGE_STEP_MILLIS) {
+        if (!RequestRows.alternate(logged)
+                || !hasOnlyCurrent
+                || millis - logged.getPeriod().getAgeMillis() < AGE_STEP_MILLIS) {
             return Optional.empty();
         }
         var period = RequestPeriod.newBuilder().setWindow(current).setAgeMillis(millis);
         return Optional.of(Change.newBuilder().setRequestPeriod(period));
-    }
-
-    /** Only a cluster of version 7 has rows in the alternating windows, and so may log that version's fields. */
-    private boolean isOfVersion7() {
-        return logged.getNewest() >= FIRST_WINDOW;
     }
 
     private Change.Builder deletion() {
@@ -111,7 +108,7 @@ final class RequestRetention {
         if (RequestRows.isEmpty(written)) {
             return change.setForgetsRequestsBefore(logged.getNewest() + 1);
         }
-        if (isOfVersion7() && logged.getNewest() > written.getNewest()) {
+        if (RequestRows.alternate(logged) && logged.getNewest() > written.getNewest()) {
             change.setForgetsRequestsAfter(written.getNewest());
         }
         if (change.getForgetsRequestsAfter() == 0 || logged.getOldest() < written.getOldest()) {

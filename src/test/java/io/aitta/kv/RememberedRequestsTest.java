@@ -55,20 +55,23 @@ class RememberedRequestsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {2, 3, 7})
-    void frequentFailoversNeitherShortenTheMemoryNorStopTheDeletion(int minutesPerTerm) {
-        for (int minute = 0; minute < 200; minute++) {
-            if (minute % minutesPerTerm == 0) {
+    @ValueSource(ints = {90, 120, 150, 210, 330, 630})
+    void frequentFailoversNeitherShortenTheMemoryNorStopTheDeletion(int secondsPerTerm) {
+        int writesPerPeriod = 60;
+        for (int id = 0; id < 12 * writesPerPeriod; id++) {
+            int secondOfTerm = id * 10 % secondsPerTerm;
+            if (secondOfTerm == 0) {
                 state.reload();
+            } else if (secondOfTerm % 60 == 0) {
+                run(Operations.removeExpired(10), LAST_MILLI);
             }
-            state.apply(LAST_MILLI, Operations.removeExpired(10), increment(minute, true));
-            for (int id = Math.max(0, minute - 9); id <= minute; id++) {
-                assertThat(run(increment(id, true), LAST_MILLI).getRedis().getInteger())
-                        .isEqualTo(id + 1);
+            for (int sent : new int[] {id, Math.max(0, id - writesPerPeriod + 1)}) {
+                assertThat(run(increment(sent, true), LAST_MILLI).getRedis().getInteger())
+                        .isEqualTo(sent + 1);
             }
-            // The last minute of each term is not logged, so a period takes up to twice as long.
-            assertThat(requestRows()).isLessThanOrEqualTo(41);
-            state.pass(60_000);
+            // The last minute of a term is not logged, so each of the two periods takes up to twice as long.
+            assertThat(requestRows()).isLessThanOrEqualTo(4 * writesPerPeriod);
+            state.pass(WINDOW_MILLIS / writesPerPeriod);
         }
     }
 

@@ -16,6 +16,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.ReleaseFixtures;
 import io.aitta.platform.config.Directories;
 import io.aitta.proto.v1.AcquireRequest;
@@ -32,6 +33,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.ZipEntry;
@@ -213,6 +215,7 @@ final class DataFixturesWriter {
             Files.write(fixtures.resolve("replies.txt"), send(node, reads));
             Files.write(fixtures.resolve("keys.txt"), keysOf(node));
             holdLock(dir, node);
+            logTheAgeOfRequestIds(node);
             run(dir, node, "node maintenance n1 --for 24h --allow-downtime");
         }
         // As after a crash, the store is behind the binlogs.
@@ -249,6 +252,12 @@ final class DataFixturesWriter {
         send(node, LATER_WRITES);
         send(node, LATER_WRITES_3);
         setWithRequestId(node, "in-binlog");
+    }
+
+    /** The removal of an expired key also logs the age of its partition's request ids, if that is above 10 s. */
+    private static void logTheAgeOfRequestIds(AittaNode node) {
+        send(node, List.of("SELECT split", "SET {in-binlog}brief x PX 11000"));
+        Await.pass(Duration.ofSeconds(15));
     }
 
     /** Later runs cannot repeat the request, because its id has expired. But they read and replay the row of its outcome. */

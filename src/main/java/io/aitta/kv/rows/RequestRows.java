@@ -7,7 +7,6 @@ import io.aitta.proto.record.v1.EffectsOrBuilder;
 import io.aitta.proto.record.v1.RequestPeriod;
 import io.aitta.proto.record.v1.RequestWindows;
 import java.nio.ByteBuffer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The rows that remember the outcomes of writes with a request id: {@code bucket 6 window hash}. A row is in the bucket of its
@@ -77,15 +76,25 @@ public final class RequestRows {
     /** The windows that may have rows after a log entry, and their period. */
     public static RequestWindows after(RequestWindows before, EffectsOrBuilder effects) {
         var windows = windowsAfter(before, effects);
-        var period = isEmpty(windows) ? null : periodAfter(before, effects);
-        if (period != null) {
-            return windows.toBuilder().setPeriod(period).build();
-        }
-        return windows.hasPeriod() ? windows.toBuilder().clearPeriod().build() : windows;
+        return alternate(windows)
+                ? windows.toBuilder()
+                        .setPeriod(periodAfter(before, effects, windows))
+                        .build()
+                : windows;
     }
 
-    /** Null once a deletion has ended the period, or another window has got a row. */
-    private static @Nullable RequestPeriod periodAfter(RequestWindows before, EffectsOrBuilder effects) {
+    /** Only a cluster of version 7 has rows in the alternating windows, and so may store that version's fields. */
+    public static boolean alternate(RequestWindows windows) {
+        return windows.getNewest() >= FIRST_WINDOW;
+    }
+
+    /** The window to which a period writes if it begins with rows in these windows. */
+    public static int next(RequestWindows windows) {
+        return windows.getNewest() == FIRST_WINDOW ? SECOND_WINDOW : FIRST_WINDOW;
+    }
+
+    /** A new period begins with a deletion, with a load's rows, and with a row in another window. */
+    private static RequestPeriod periodAfter(RequestWindows before, EffectsOrBuilder effects, RequestWindows after) {
         var period = before.hasPeriod() ? before.getPeriod() : null;
         for (Change change : effects.getChangesList()) {
             if (change.hasRequestPeriod()) {
@@ -95,7 +104,9 @@ public final class RequestRows {
                 period = null;
             }
         }
-        return effects.hasRequestWindows() ? null : period;
+        return period == null || effects.hasRequestWindows()
+                ? RequestPeriod.newBuilder().setWindow(next(after)).build()
+                : period;
     }
 
     private static RequestWindows windowsAfter(RequestWindows before, EffectsOrBuilder effects) {

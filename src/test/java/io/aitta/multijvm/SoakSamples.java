@@ -35,7 +35,7 @@ final class SoakSamples {
         /** At most twice {@code retention-size}. The tolerance is two segments. */
         BINLOGS(4 << 10),
         /**
-         * The H2 file, with the topologies of the last {@code keep-age}, and above {@code compact-above} about as much garbage.
+         * The H2 file, with the topologies of the last {@code keep-age}, and above {@code compact-above} up to three times as much garbage.
          * With the default age, it would take hours to fill its budget of 16 MiB.
          */
         META_BINLOG(1 << 10),

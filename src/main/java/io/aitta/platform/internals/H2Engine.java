@@ -32,7 +32,7 @@ public final class H2Engine {
     /**
      * Runs one step of compaction if the file, or its chunks, are filled to less than {@code fillPercent}.
      *
-     * @param stepBytes about how many bytes the step may move
+     * @param stepBytes about how many bytes the step may rewrite. It may move four times as many
      * @return whether another step may be useful
      */
     public boolean compact(int fillPercent, int stepBytes) {
@@ -40,7 +40,8 @@ public final class H2Engine {
         FileStore<?> file = store.getFileStore();
         boolean more = false;
         if (file.getFillRate() < fillPercent) {
-            ((RandomAccessStore) file).compactMoveChunks(fillPercent, stepBytes, store);
+            // H2 never moves a chunk that exceeds this limit, and the chunk of a rewrite exceeds stepBytes.
+            ((RandomAccessStore) file).compactMoveChunks(fillPercent, 4L * stepBytes, store);
             more = true;
         }
         if (file.getChunksFillRate() < fillPercent) {

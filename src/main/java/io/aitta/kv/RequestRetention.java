@@ -24,7 +24,7 @@ import java.util.function.LongSupplier;
 final class RequestRetention {
     private static final long PERIOD_NANOS = RequestRows.WINDOW_MILLIS * 1_000_000;
 
-    /** The log gets the period's age only once that has grown by this much. */
+    /** The log gets the period's age only once the age has grown by this much. */
     private static final long AGE_STEP_MILLIS = 10_000;
 
     private static final RequestWindows ALL =

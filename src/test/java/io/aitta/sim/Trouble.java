@@ -73,7 +73,7 @@ final class Trouble {
      * keeps running, and no other fault happens until all restored replicas have heard of what they lack. If no running
      * replica had the lost entries, nobody could notice the loss. Nor may a deposed primary still hold its role: a
      * replica that has forgotten the later term would follow it. Nor may a replica with an outdated membership be able
-     * to get a restored replica's vote without asking that voter. docs/concepts/consistency.md lists these exceptions.
+     * to get a restored replica's vote without asking the voter that keeps running. docs/concepts/consistency.md lists these exceptions.
      */
     private void putBack() {
         var members = new ArrayList<>(world.lastCommitted().all().stream()
@@ -95,13 +95,13 @@ final class Trouble {
             return;
         }
         var victims = members.subList(0, world.random.nextInt(1, members.size() + 1));
-        if (world.everybody().stream().noneMatch(other -> asksVictimsOnly(other, victims, witness.get()))) {
+        if (world.everybody().stream().noneMatch(other -> bypassesWitness(other, victims, witness.get()))) {
             world.putBack(victims);
         }
     }
 
     /** Whether a replica that keeps its disk would request the vote of a victim, but not that of the witness. */
-    private static boolean asksVictimsOnly(SimReplica candidate, List<SimReplica> victims, SimReplica witness) {
+    private static boolean bypassesWitness(SimReplica candidate, List<SimReplica> victims, SimReplica witness) {
         var membership = candidate.membership();
         return !victims.contains(candidate)
                 && membership.isVoter(candidate.id)

@@ -51,7 +51,7 @@ final class H2Database implements SqlDatabase {
      */
     private @Nullable H2Engine engine;
 
-    /** The steps of compaction since the file was last filled well enough. */
+    /** The steps of compaction since H2 last had nothing more to compact. */
     private long tidySteps;
 
     H2Database(JournalSettings settings) {
@@ -193,11 +193,11 @@ final class H2Database implements SqlDatabase {
     @Override
     public boolean tidy(Connection connection) throws SQLException {
         var current = new H2Engine(connection);
-        boolean isPoor =
+        boolean mayHelp =
                 current.fileBytes() > settings.compactAboveBytes() && current.compact(POOR_FILL_PERCENT, TIDY_BYTES);
-        tidySteps = isPoor ? tidySteps + 1 : 0;
+        tidySteps = mayHelp ? tidySteps + 1 : 0;
         // A large chunk at the end of the file cannot be moved. So give up after enough steps for the whole file.
-        return isPoor && tidySteps <= current.fileBytes() / TIDY_BYTES;
+        return mayHelp && tidySteps <= current.fileBytes() / TIDY_BYTES;
     }
 
     @Override

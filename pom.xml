@@ -6,7 +6,7 @@
 
   <groupId>io.aitta</groupId>
   <artifactId>aitta</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <packaging>jar</packaging>
   <name>Aitta</name>
   <description>A distributed, replicated, durable key-value store on Apache Pekko</description>

@@ -10,7 +10,7 @@
 
   <groupId>io.aitta</groupId>
   <artifactId>aitta-client</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <packaging>jar</packaging>
   <name>Aitta client</name>
   <description>The Java client of Aitta, a distributed, replicated, durable key-value store</description>

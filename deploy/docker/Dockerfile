@@ -1,4 +1,4 @@
-# Builds Aitta's image from the source tree: docker build -f deploy/docker/Dockerfile -t aitta:0.7.0 .
+# Builds Aitta's image from the source tree: docker build -f deploy/docker/Dockerfile -t aitta:0.8.0 .
 # With --build-context distribution=DIR it compiles nothing, and takes the unpacked distribution in DIR instead.
 
 FROM maven:3.10-eclipse-temurin-25 AS build
@@ -12,7 +12,7 @@ FROM scratch AS distribution
 COPY --from=build /build/unpacked /
 
 FROM eclipse-temurin:25-jre-noble
-ARG VERSION=0.7.0
+ARG VERSION=0.8.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="aitta" \
       org.opencontainers.image.description="A distributed, replicated, durable key-value store on Apache Pekko" \

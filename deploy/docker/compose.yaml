@@ -8,7 +8,7 @@
 name: aitta
 
 x-node: &node
-  image: aitta:0.7.0
+  image: aitta:0.8.0
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile

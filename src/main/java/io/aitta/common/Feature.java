@@ -41,7 +41,10 @@ public enum Feature {
     MONITOR_ROLE(7),
 
     /** Every orchestrator records the versions of the tables that it drops. Older nodes keep that record, so it is always written. */
-    VERSION_FLOORS(7);
+    VERSION_FLOORS(7),
+
+    /** Probes that confirm a primary for its strong reads, which a node of release 0.7.0 cannot decode. */
+    CONFIRMED_READS(8);
 
     private final int version;
 

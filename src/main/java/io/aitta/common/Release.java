@@ -10,7 +10,7 @@ import java.util.Optional;
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.7.0", 6, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.8.0", 6, Feature.newestVersion());
 
     public boolean supports(int clusterVersion) {
         return minVersion <= clusterVersion && clusterVersion <= maxVersion;

@@ -242,6 +242,7 @@ public final class TableRoutes {
         return switch (table.getOptions().getDefaultReadConsistency()) {
             case READ_CONSISTENCY_EVENTUAL -> ReadConsistency.READ_CONSISTENCY_EVENTUAL;
             case READ_CONSISTENCY_SESSION -> ReadConsistency.READ_CONSISTENCY_SESSION;
+            case READ_CONSISTENCY_LEASE -> ReadConsistency.READ_CONSISTENCY_LEASE;
             case READ_CONSISTENCY_STRONG, READ_CONSISTENCY_UNSPECIFIED, UNRECOGNIZED ->
                 ReadConsistency.READ_CONSISTENCY_STRONG;
         };

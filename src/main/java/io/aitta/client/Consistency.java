@@ -12,6 +12,11 @@ public final class Consistency {
     /** Sees every write that was acknowledged before the read started. The primary serves it. */
     public static final Consistency STRONG = new Consistency(ReadConsistency.READ_CONSISTENCY_STRONG, 0);
     /**
+     * Like {@link #STRONG}, but the primary trusts its lease, which saves a round trip to a majority. It can miss acknowledged
+     * writes if the primary's clocks have stood still, as in a paused virtual machine.
+     */
+    public static final Consistency LEASE = new Consistency(ReadConsistency.READ_CONSISTENCY_LEASE, 0);
+    /**
      * Sees everything that this client has written or read before, so that it never goes back in time. The nearest
      * replica serves it, as soon as it has these writes.
      */

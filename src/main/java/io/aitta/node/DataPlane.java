@@ -125,14 +125,14 @@ public record DataPlane(
         var raft = new RaftTransport(
                 environment.self(),
                 resources.replicas(),
-                resources.participation(),
+                resources.confirmer(),
                 resources.clock(),
                 resources.stalls(),
                 resources.roundTrips(),
                 resources.disks(),
                 environment.health()::nodes,
                 environment.network()::send);
-        raft.start(environment.health(), environment.network());
+        raft.start(environment.health(), environment.network(), environment.system(), environment.random());
         environment.disk().onSpaceChecked(raft::report);
         return raft;
     }

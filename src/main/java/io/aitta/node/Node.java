@@ -3,6 +3,7 @@ package io.aitta.node;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Throwables;
+import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.HostPort;
 import io.aitta.kv.EventOptions;
@@ -184,7 +185,8 @@ final class Node implements AutoCloseable {
                         table -> new EventOptions(
                                 announcing.contains(table.name()),
                                 table.message().getOptions().getPreviousValues())));
-        return new ClusterFacts(events, lastBackupMillis);
+        return new ClusterFacts(
+                events, lastBackupMillis, Feature.CONFIRMED_READS.isEnabledAt(topology.clusterVersion()));
     }
 
     private static void logAddresses(NodeBase base, ClusterLink link, Ports ports) {

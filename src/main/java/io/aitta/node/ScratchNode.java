@@ -149,7 +149,7 @@ final class ScratchNode {
                 view::current, view::onDisk, incarnation, Optional.of(KnownCluster.of(topology)), Map.of());
         var services = new DataPlaneServices(
                 placements,
-                () -> ClusterFacts.UNKNOWN,
+                () -> ClusterFacts.NEW_CLUSTER,
                 BulkReader.NONE,
                 new ReplicaWiring.Observers((partition, term) -> {}, metrics.replicas()),
                 logs -> logs,
@@ -191,7 +191,7 @@ final class ScratchNode {
         var retention = new BinlogRetention(
                 resources.replicas(),
                 resources.clock(),
-                () -> ClusterFacts.UNKNOWN,
+                () -> ClusterFacts.NEW_CLUSTER,
                 () -> BINLOG_BYTES,
                 sections.replica().retention().get()::keepAge);
         return new Environment(

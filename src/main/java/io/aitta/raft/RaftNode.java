@@ -266,7 +266,12 @@ public final class RaftNode {
         return election.attempts();
     }
 
-    /** Whether this is a primary that may serve strong reads while its lease is valid. */
+    /** The newest term that this replica has entered. It need not be durable yet. */
+    public Term term() {
+        return state.term();
+    }
+
+    /** See {@link Status#serving}. */
     public boolean isServing() {
         return primary != null && primary.isServing();
     }

@@ -127,4 +127,17 @@ public class SafetyRules {
     protected boolean mayServe(LogIndex termStart, LogIndex commit, boolean transferSent) {
         return !termStart.isAfter(commit) && !transferSent;
     }
+
+    /**
+     * Raft 6.4: a voter confirms a primary while it is in that primary's term. It has then voted for no successor. A voter in
+     * an older term may have lost its data, and with that its memory of a vote.
+     */
+    protected boolean confirms(Term ofVoter, Term ofPrimary) {
+        return ofVoter.equals(ofPrimary);
+    }
+
+    /** Raft 6.4: a successor may have been elected since a voter has answered a probe that was sent before the read arrived. */
+    protected boolean probeCounts(long probe, long lastProbeBeforeRead) {
+        return probe > lastProbeBeforeRead;
+    }
 }

@@ -7,8 +7,8 @@ import java.util.Optional;
  * The state of a replica between two steps.
  *
  * @param primary the primary of {@code term}; empty while it is not known
- * @param serving whether this primary may serve strong reads while its lease is valid: it has committed an entry of its
- *     own term and is not transferring its role
+ * @param serving whether this primary may serve reads, once a majority has confirmed it or while its lease is valid: it has
+ *     committed an entry of its own term and is not transferring its role
  * @param leaseUntilNanos the end of the lease, on the monotonic clock of the inputs; meaningless unless {@code serving}
  * @param quorumReachable whether a majority of the voters can be reached. If this replica is a voter, it counts too
  * @param commitIndex the index up to which entries are committed, and were handed to the actor to be applied
@@ -64,7 +64,7 @@ public record Status(
         return runsForEver || isNone ? leaseUntilNanos : leaseUntilNanos - leaseNanos;
     }
 
-    /** Whether a strong read may be served from this replica's store at {@code nowNanos}. */
+    /** Whether a read may be served under the lease at {@code nowNanos}. */
     public boolean mayRead(long nowNanos) {
         return serving && nowNanos < leaseUntilNanos;
     }

@@ -8,7 +8,8 @@
  * <ul>
  *   <li><b>No heartbeats between replicas.</b> An idle group is silent. Nodes exchange heartbeats instead, and tell
  *       their replicas which peers are connected.
- *   <li><b>Leases.</b> With each acknowledgement, a voter promises the primary not to vote for another candidate until
+ *   <li><b>Strong reads are confirmed from node to node</b>, for all groups at once ({@link io.aitta.raft.ReadConfirmations}).
+ *   <li><b>Leases</b> protect a primary from needless elections, and serve the reads that choose to trust the clocks. With each acknowledgement, a voter promises the primary not to vote for another candidate until
  *       the lease expires ({@code SafetyRules.promiseBinds}). After a restart, a voter assumes that it has promised. If
  *       the machine was suspended, the lease is invalid.
  *   <li><b>Entries are written asynchronously.</b> While its log is being extended, a replica handles further messages.

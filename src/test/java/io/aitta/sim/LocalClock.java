@@ -6,6 +6,11 @@ record LocalClock(long offsetNanos, long driftPpm) {
         return offsetNanos + trueNanos + trueNanos / 1000 * driftPpm / 1000;
     }
 
+    /** A clock of the same rate that shows {@code localNanos} at {@code trueNanos}. */
+    LocalClock setTo(long localNanos, long trueNanos) {
+        return new LocalClock(offsetNanos + localNanos - at(trueNanos), driftPpm);
+    }
+
     /** The true time until this clock shows {@code localNanos}, rounded up a little. */
     long trueNanosUntil(long localNanos, long trueNow) {
         long left = localNanos - at(trueNow);

@@ -3,6 +3,7 @@ package io.aitta.sim;
 import io.aitta.common.NodeId;
 import io.aitta.raft.Input;
 import io.aitta.raft.PeerMessage;
+import java.util.function.Consumer;
 
 /**
  * The network between the nodes. It loses, duplicates, delays and reorders messages. Links are cut in one or both
@@ -19,25 +20,30 @@ final class Network {
     }
 
     void send(NodeId from, NodeId to, PeerMessage message) {
+        send(from, to, message, receiver -> receiver.tell(new Input.Receive(from, message)));
+    }
+
+    /** @param message for the trace */
+    void send(NodeId from, NodeId to, Object message, Consumer<SimReplica> arrival) {
         sent++;
         world.trace("%s -> %s %s", from, to, message);
         if (!happens(world.plan.loss)) {
-            deliver(from, to, message, delay());
+            deliver(from, to, arrival, delay());
         }
         if (happens(world.plan.duplicate)) {
-            deliver(from, to, message, delay() + world.random.nextLong(world.plan.maxLateNanos));
+            deliver(from, to, arrival, delay() + world.random.nextLong(world.plan.maxLateNanos));
         }
     }
 
     /** A message that is in flight when its sender crashes may or may not arrive. */
-    private void deliver(NodeId from, NodeId to, PeerMessage message, long delayNanos) {
+    private void deliver(NodeId from, NodeId to, Consumer<SimReplica> arrival, long delayNanos) {
         int incarnation = world.replica(from).incarnation();
         boolean outlivesSender = world.random.nextInt(3) == 0;
         world.time.after(delayNanos, () -> {
             boolean arrives =
                     outlivesSender || incarnation == world.replica(from).incarnation();
             if (arrives && !isCut(from, to)) {
-                world.replica(to).tell(new Input.Receive(from, message));
+                arrival.accept(world.replica(to));
             }
         });
     }

@@ -98,7 +98,11 @@ final class Plan {
     private final RaftConfig config;
 
     Plan(SplittableRandom random) {
-        theme = random.nextBoolean() ? Theme.ANYTHING : Theme.values()[random.nextInt(1, Theme.values().length)];
+        this(random, random.nextBoolean() ? Theme.ANYTHING : Theme.values()[random.nextInt(1, Theme.values().length)]);
+    }
+
+    Plan(SplittableRandom random, Theme theme) {
+        this.theme = theme;
         ordinary(random);
         switch (theme) {
             case ANYTHING -> anything(random);

@@ -114,6 +114,18 @@ enum PlantedBug {
             return last;
         }
     }),
+    CONFIRM_IN_A_NEWER_TERM(new Rules0() {
+        @Override
+        protected boolean confirms(Term ofVoter, Term ofPrimary) {
+            return !ofPrimary.isNewerThan(ofVoter);
+        }
+    }),
+    CONFIRM_BY_AN_EARLIER_PROBE(new Rules0() {
+        @Override
+        protected boolean probeCounts(long probe, long lastProbeBeforeRead) {
+            return true;
+        }
+    }),
 
     // ---- in the shell around the core ----
     FOUND_AGAIN_WITHOUT_DATA,
@@ -121,6 +133,8 @@ enum PlantedBug {
     FORGET_THE_TERM_AT_RESTART,
     FORGET_THE_PROMISE_AT_RESTART,
     READ_WITHOUT_LEASE,
+    /** A strong read skips the confirmation while the lease is valid. */
+    READ_WITHOUT_CONFIRMATION,
     READ_BY_THE_TIME_OF_THE_LAST_INPUT,
     APPLY_BEFORE_COMMIT,
     APPLY_TWICE_AFTER_RESTART,
@@ -143,6 +157,12 @@ enum PlantedBug {
 
     boolean isInShell() {
         return this != NONE && rules == SafetyRules.RAFT;
+    }
+
+    boolean isInConfirmation() {
+        return this == CONFIRM_IN_A_NEWER_TERM
+                || this == CONFIRM_BY_AN_EARLIER_PROBE
+                || this == READ_WITHOUT_CONFIRMATION;
     }
 
     SafetyRules rules() {

@@ -40,6 +40,9 @@ class PlantedBugTest {
             case COMMIT_OLD_TERM_BY_COUNT -> 116;
             case VOTE_WITHOUT_MEMBERSHIP -> 175;
             case FOUND_AGAIN_WITHOUT_DATA -> 250;
+            case CONFIRM_BY_AN_EARLIER_PROBE -> 5;
+            case CONFIRM_IN_A_NEWER_TERM -> 19;
+            case READ_WITHOUT_CONFIRMATION -> 20;
             default -> 1;
         };
     }

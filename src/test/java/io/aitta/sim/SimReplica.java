@@ -34,7 +34,7 @@ final class SimReplica {
     enum Life {
         DOWN,
         RUNNING,
-        /** Frozen, while its clock continues. */
+        /** Frozen. Its clock continues, unless {@link Simulation#stopsClocks}. */
         PAUSED,
         /** Stopped for good, and its disk is lost. */
         GONE
@@ -98,6 +98,10 @@ final class SimReplica {
     private final TreeMap<LogIndex, Proposed> proposals = new TreeMap<>();
     private final List<Requests.Read> readsWaiting = new ArrayList<>();
     private Fetch fetch;
+    /** Null unless {@link Simulation#stopsClocks}. */
+    private SimConfirmer confirmer;
+
+    private long pausedAtNanos;
 
     SimReplica(Simulation world, NodeId id) {
         this.world = world;
@@ -115,7 +119,11 @@ final class SimReplica {
     }
 
     long now() {
-        return clock.at(world.time.nanos());
+        return clock.at(life == Life.PAUSED && world.stopsClocks ? pausedAtNanos : world.time.nanos());
+    }
+
+    SimConfirmer confirmer() {
+        return confirmer;
     }
 
     SimStore store() {
@@ -150,6 +158,7 @@ final class SimReplica {
         durable = recovered();
         onDisk = binlog.replayAll();
         core = new RaftNode(world.plan.configOf(world.random), id, durable, world.random::nextLong, world.bug.rules());
+        confirmer = world.stopsClocks ? new SimConfirmer(world, this) : null;
         long startAt = now();
         if (world.bug == PlantedBug.FORGET_THE_PROMISE_AT_RESTART) {
             startAt -= world.plan.config().leaseNanos() + world.plan.config().driftNanos();
@@ -280,12 +289,14 @@ final class SimReplica {
         if (life == Life.RUNNING) {
             world.trace("%s is paused", id);
             life = Life.PAUSED;
+            pausedAtNanos = world.time.nanos();
         }
     }
 
     void resume() {
         if (life == Life.PAUSED) {
             world.trace("%s resumes", id);
+            clock = clock.setTo(now(), world.time.nanos());
             life = Life.RUNNING;
             while (life == Life.RUNNING && !frozen.isEmpty()) {
                 frozen.poll().run();
@@ -298,7 +309,7 @@ final class SimReplica {
      * Runs an action in this process after a delay. If the process is paused then, the action waits; if it has exited,
      * the action never runs.
      */
-    private void later(long delayNanos, Runnable action) {
+    void later(long delayNanos, Runnable action) {
         int born = incarnation;
         world.time.after(delayNanos, () -> {
             if (born != incarnation) {
@@ -310,6 +321,18 @@ final class SimReplica {
                 action.run();
             }
         });
+    }
+
+    /** Runs an action on a thread of this process other than the replica's: at once, or when the process resumes. */
+    void whenAwake(Runnable action) {
+        if (life == Life.RUNNING) {
+            action.run();
+        } else if (life == Life.PAUSED && world.stopsClocks && world.random.nextBoolean()) {
+            // Clients and peers have sockets of their own, so a read can overtake the response to a probe.
+            frozen.addFirst(action);
+        } else if (life == Life.PAUSED) {
+            frozen.add(action);
+        }
     }
 
     // ---- inputs, one at a time ----------------------------------------------------------------------------------
@@ -345,6 +368,9 @@ final class SimReplica {
     private void carryOut(Ready step, Requests.Write write) {
         for (var effect : step.before()) {
             install((Effect.InstallSnapshot) effect);
+        }
+        if (confirmer != null) {
+            confirmer.beforeSending();
         }
         step.messages().forEach(out -> send(out.to(), out.message()));
         for (var event : step.events()) {
@@ -444,7 +470,7 @@ final class SimReplica {
         var status = status();
         if (status.role() == Status.Role.PRIMARY) {
             world.isPrimary(this);
-            if (status.mayRead(now())) {
+            if (!world.stopsClocks && status.mayRead(now())) {
                 world.safety.serves(this, world.everybody());
             }
         }
@@ -619,17 +645,15 @@ final class SimReplica {
 
     // ---- strong reads -------------------------------------------------------------------------------------------
 
+    void read(Requests.Read read) {
+        whenAwake(world.stopsClocks ? () -> confirmer.read(read, null) : () -> readUnderLease(read));
+    }
+
     /**
      * Serves a read from the store. It first reads the value and then checks the lease; in between, anything may happen
      * to the process. Reads do not wait for events that are being persisted.
      */
-    void read(Requests.Read read) {
-        if (life == Life.PAUSED) {
-            frozen.add(() -> read(read));
-        }
-        if (life != Life.RUNNING) {
-            return;
-        }
+    private void readUnderLease(Requests.Read read) {
         var status = status();
         if (status.role() != Status.Role.PRIMARY || !status.serving()) {
             read.rejected();

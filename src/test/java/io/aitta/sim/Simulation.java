@@ -34,6 +34,12 @@ final class Simulation extends World<SplittableRandom> {
     final Links<NodeId> links = new Links<>(time);
     final Plan plan;
     final PlantedBug bug;
+    /**
+     * Whether the clock of a paused process stands still, as in a paused virtual machine. Reads are then confirmed by a
+     * majority. Otherwise they trust the lease.
+     */
+    final boolean stopsClocks;
+
     final Network network;
     final Safety safety;
     final Operations operations = new Operations();
@@ -65,8 +71,9 @@ final class Simulation extends World<SplittableRandom> {
 
     private Simulation(long seed, PlantedBug bug, Trace trace) {
         super(new SplittableRandom(seed), trace);
-        this.plan = new Plan(random);
+        this.plan = bug.isInConfirmation() ? new Plan(random, Plan.Theme.COUPS) : new Plan(random);
         this.bug = bug;
+        this.stopsClocks = bug == PlantedBug.NONE ? seed % 2 == 0 : bug.isInConfirmation();
         this.network = new Network(this);
         this.safety = new Safety(this::membershipCommitted);
         this.trouble = new Trouble(this);

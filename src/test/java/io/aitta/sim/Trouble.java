@@ -288,6 +288,14 @@ final class Trouble {
     /** Cuts the primary off from its peers but not from its clients, or pauses it, while it holds its lease. */
     private void coup(SimReplica primary) {
         long lease = plan.config().leaseNanos();
+        if (world.stopsClocks && world.random.nextBoolean()) {
+            // Long enough for a successor to acknowledge writes, of which the primary may not hear when it resumes.
+            long pauseNanos = 2 * lease + world.random.nextLong(3 * lease);
+            primary.pause();
+            world.time.after(pauseNanos, primary::resume);
+            world.within(10, () -> isolate(primary, pauseNanos - world.random.nextLong(20 * Plan.MS) + 5 * Plan.MS));
+            return;
+        }
         switch (world.random.nextInt(5)) {
             case 0 -> isolate(primary, awhile());
             case 1 -> {

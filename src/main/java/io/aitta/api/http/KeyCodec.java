@@ -51,7 +51,7 @@ final class KeyCodec implements DataCodec {
 
     private static final Parameter TTL =
             new Parameter("query", "ttl", "a duration above zero, such as 500ms, 30s, 1h30m or 7d, or never");
-    private static final Parameter CONSISTENCY = new Parameter("query", "consistency", "strong or eventual");
+    private static final Parameter CONSISTENCY = new Parameter("query", "consistency", "strong, lease or eventual");
     private static final Parameter MAX_STALENESS =
             new Parameter("query", "max_staleness_millis", "a number of milliseconds above zero");
     private static final Parameter SNAPSHOT = new Parameter(
@@ -247,6 +247,7 @@ final class KeyCodec implements DataCodec {
     private static ReadConsistency consistency(String text) {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "strong" -> ReadConsistency.READ_CONSISTENCY_STRONG;
+            case "lease" -> ReadConsistency.READ_CONSISTENCY_LEASE;
             case "eventual" -> ReadConsistency.READ_CONSISTENCY_EVENTUAL;
             default -> throw invalid(ErrorReason.BAD_CONSISTENCY, CONSISTENCY);
         };

@@ -102,7 +102,7 @@ public sealed interface PartitionRequest<R extends Message> {
             call.context().countAsRead();
             call.context().setKey(target.partition(), null);
             call.context().setSlots(target.slots());
-            var get = ReadAttempts.of(operation.toBuilder(), level.equals(ReadLevel.STRONG));
+            var get = ReadAttempts.of(operation.toBuilder(), level instanceof ReadLevel.Strong);
             return partitions
                     .get(target.partition(), List.of(get), level, call.deadlineNanos())
                     .thenCompose(reply -> {

@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReadFreshness {
     private static final ReadFreshness STRONG = new ReadFreshness(ReadLevel.STRONG, Map.of(), null);
+    private static final ReadFreshness LEASE = new ReadFreshness(ReadLevel.LEASE, Map.of(), null);
     private static final ReadFreshness EVENTUAL = new ReadFreshness(ReadLevel.EVENTUAL, Map.of(), null);
 
     private final ReadLevel level;
@@ -66,7 +67,9 @@ public final class ReadFreshness {
                 consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED ? table.defaultConsistency() : consistency;
         if (requested == ReadConsistency.UNRECOGNIZED) {
             throw ApiException.inField(
-                    ErrorReason.BAD_CONSISTENCY, "consistency", "this node knows STRONG, EVENTUAL and SESSION only");
+                    ErrorReason.BAD_CONSISTENCY,
+                    "consistency",
+                    "this node knows STRONG, LEASE, EVENTUAL and SESSION only");
         }
         if (maxStalenessMillis != 0 && requested != ReadConsistency.READ_CONSISTENCY_EVENTUAL) {
             throw ApiException.inField(
@@ -79,6 +82,7 @@ public final class ReadFreshness {
         return switch (requested) {
             case READ_CONSISTENCY_EVENTUAL -> eventual(maxStalenessMillis);
             case READ_CONSISTENCY_SESSION -> session(header.getSeenList(), table);
+            case READ_CONSISTENCY_LEASE -> LEASE;
             default -> STRONG;
         };
     }
@@ -124,7 +128,7 @@ public final class ReadFreshness {
         for (Position position : positions) {
             if (position.getTableEpoch() > table.tableEpoch()) {
                 // The client has seen a newer table of this name. This node still routes to the older table, so only a
-                // primary with a lease may serve the read.
+                // primary may serve the read.
                 return STRONG;
             }
             if (position.getTableEpoch() == table.tableEpoch() && position.getIndex() != 0) {

@@ -57,6 +57,7 @@ public final class LocalReplica implements SnapshotSource {
     private final CommandTable commands;
     private final ReplicaProgress progress;
     private final ReadGate reads;
+    private final ReadConfirmer confirmer;
     private final ChangeLog changes;
     private final NodeClock clock;
     private final StallDetector stalls;
@@ -103,6 +104,7 @@ public final class LocalReplica implements SnapshotSource {
             Generation generation,
             ReplicaProgress progress,
             ReadGate reads,
+            ReadConfirmer confirmer,
             LogCache.Tail cachedEntries,
             ElectionQueue.Ticket electionTicket,
             NodeClock clock,
@@ -117,6 +119,7 @@ public final class LocalReplica implements SnapshotSource {
         this.generation = generation;
         this.progress = progress;
         this.reads = reads;
+        this.confirmer = confirmer;
         this.cachedEntries = cachedEntries;
         this.electionTicket = electionTicket;
         this.clock = clock;
@@ -144,19 +147,46 @@ public final class LocalReplica implements SnapshotSource {
         return store;
     }
 
-    /** Serves another node's read on the calling thread. Empty if the read must wait or fails, which is left to the actor. */
-    public Optional<Replica.ReadValues> tryRead(Replica.Read read, Query.Keys keys) {
+    /** Runs another node's read on the calling thread, for {@link #respond}. Empty if the read must wait or fails, which is left to the actor. */
+    public Optional<ReadGate.Result> tryRead(Replica.Read read, Query.Keys keys) {
         if (read.isLate(nowNanos()) || isStuck() || stalls.stall().isPresent()) {
             return Optional.empty();
         }
         try {
-            return stalls.watch(() -> reads().readUnlessBusy(keys.gets(), reads().asChosen(read.level()), true))
-                    .map(found -> new Replica.ReadValues(
-                            read.correlation(), found.index(), found.strong(), found.outcomes()));
+            return stalls.watch(() -> reads().readUnlessBusy(keys.gets(), reads().asChosen(read.level()), true));
         } catch (RuntimeException notServed) {
             // The actor repeats the read, and then prefetches its rows, or reports the failure.
             return Optional.empty();
         }
+    }
+
+    /**
+     * Sends the result of a read to its requester, as soon as the result is confirmed.
+     *
+     * @param retry runs instead if this replica loses its role meanwhile
+     */
+    public void respond(Replica.Read read, ReadGate.Result result, Runnable retry) {
+        Runnable send = () -> read.replyTo()
+                .tell(new Replica.ReadValues(
+                        read.correlation(), result.index(), result.strong(), List.copyOf(result.outcomes())));
+        if (result.unconfirmed() == null) {
+            send.run();
+        } else {
+            confirmer.confirm(new ReadConfirmer.Read(
+                    this,
+                    result.unconfirmed(),
+                    read.witness(),
+                    read.deadlineNanos(),
+                    result.bytes(),
+                    true,
+                    send,
+                    retry,
+                    read::reject));
+        }
+    }
+
+    public ReadConfirmer confirmer() {
+        return confirmer;
     }
 
     /** Makes a call to the store, which counts as a hung disk if it takes too long. See {@link StallDetector#watch}. */

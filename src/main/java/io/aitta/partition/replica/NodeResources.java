@@ -39,6 +39,7 @@ public record NodeResources(
         Supplier<OptionalLong> corruptSinceNanos,
         LocalReplicas replicas,
         Participation participation,
+        ReadConfirmer confirmer,
         WorkMemory writeMemory,
         RemovalHistory removals,
         QueueMemory queueMemory,
@@ -73,6 +74,8 @@ public record NodeResources(
         var corruptSince = new CompletableFuture<OptionalLong>();
         corruption.whenFound(cause -> corruptSince.complete(OptionalLong.of(clock.nanos())));
         var replicas = new LocalReplicas();
+        var participation = new Participation(replicas);
+        var stalls = new StallDetector(clock::nanos);
         return new NodeResources(
                 commands,
                 clock,
@@ -81,13 +84,14 @@ public record NodeResources(
                 corruption,
                 () -> corruptSince.getNow(OptionalLong.empty()),
                 replicas,
-                new Participation(replicas),
+                participation,
+                new ReadConfirmer(replicas, participation, stalls, clock),
                 writeMemory,
                 removals,
                 new QueueMemory(heap.pool(HeapShare.WRITE_QUEUES)),
                 new LogCache(heap.pool(HeapShare.LOG_CACHE)),
                 new DiskSpaceTracker(clock::nanos),
-                new StallDetector(clock::nanos),
+                stalls,
                 new RoundTrips(),
                 new WritePacer(),
                 new SharedFlush(),

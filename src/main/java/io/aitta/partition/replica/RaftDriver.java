@@ -144,7 +144,7 @@ final class RaftDriver {
     }
 
     private void send(List<Ready.Outgoing> messages) {
-        publisher.revokeLease();
+        publisher.beforeSending();
         for (var outgoing : messages) {
             transport.post(id, outgoing.to(), outgoing.message());
         }

@@ -14,7 +14,9 @@ import io.aitta.partition.transport.PeerNetwork;
 import io.aitta.partition.transport.RoundTrips;
 import io.aitta.platform.health.HealthMonitor;
 import io.aitta.raft.Input;
+import io.aitta.raft.Jitter;
 import io.aitta.raft.PeerMessage;
+import io.aitta.raft.ReadProbe;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,6 +27,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,7 +49,7 @@ public final class RaftTransport {
 
     private final NodeId self;
     private final LocalReplicas replicas;
-    private final Participation participation;
+    private final ReadConfirmer confirmer;
     private final NodeClock clock;
     private final StallDetector stalls;
     private final RoundTrips roundTrips;
@@ -63,7 +68,7 @@ public final class RaftTransport {
     public RaftTransport(
             NodeId self,
             LocalReplicas replicas,
-            Participation participation,
+            ReadConfirmer confirmer,
             NodeClock clock,
             StallDetector stalls,
             RoundTrips roundTrips,
@@ -72,7 +77,7 @@ public final class RaftTransport {
             BiConsumer<NodeId, MessageBatch> network) {
         this.self = self;
         this.replicas = replicas;
-        this.participation = participation;
+        this.confirmer = confirmer;
         this.clock = clock;
         this.stalls = stalls;
         this.roundTrips = roundTrips;
@@ -82,12 +87,27 @@ public final class RaftTransport {
     }
 
     /** Starts the connections, and from now on tells the replicas when the health of a node changes. */
-    public void start(HealthMonitor health, PeerNetwork connections) {
+    public void start(HealthMonitor health, PeerNetwork connections, ActorSystem<?> system, Jitter random) {
+        var threads = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
+        confirmer.start(new ReadConfirmer.Environment(
+                self,
+                random.below(1L << 62),
+                health,
+                (to, probe) -> sendBatch(to, List.of(), probe),
+                threads,
+                (delay, task) -> {
+                    try {
+                        system.scheduler().scheduleOnce(delay, task, threads);
+                    } catch (IllegalStateException terminated) {
+                        LOG.debug("No task is scheduled, because the node has stopped", terminated);
+                    }
+                }));
         health.onNodeChanged(node -> {
             // Quarantine the stuck requests before notifying the replicas. Otherwise a replica could take over from a
             // stuck primary, run the same request, and get stuck too.
             stalls.stuck().quarantine(health.stuckReplicas());
             roundTrips.retain(health.nodes());
+            confirmer.retain(health.nodes());
             if (!node.equals(health.self())) {
                 replicas.tellReachability(node, health.isReachable(node));
             }
@@ -109,7 +129,7 @@ public final class RaftTransport {
      * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (stalls.isStalled(partition) || participation.isSuspended() || participation.isFenced()) {
+        if (!confirmer.maySend(partition)) {
             return;
         }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
@@ -129,16 +149,17 @@ public final class RaftTransport {
         int first = 0;
         while (first < envelopes.size()) {
             int end = SizeLimits.fittingEnd(envelopes, first, Envelope::size, SizeLimits.MESSAGE);
-            sendBatch(node, envelopes.subList(first, end));
+            sendBatch(node, envelopes.subList(first, end), null);
             first = end;
         }
     }
 
-    private void sendBatch(NodeId to, List<Envelope> envelopes) {
+    private void sendBatch(NodeId to, List<Envelope> envelopes, @Nullable ReadProbe probe) {
         long nanos = clock.nanos();
         long echo = roundTrips.echoFor(to, nanos);
         var space = disks.of(self);
-        network.accept(to, new MessageBatch(self, to, clock.reading(), nanos, echo, space, List.copyOf(envelopes)));
+        network.accept(
+                to, new MessageBatch(self, to, clock.reading(), nanos, echo, space, List.copyOf(envelopes), probe));
     }
 
     /** Delivers a batch from another node to the local replicas. */
@@ -151,6 +172,9 @@ public final class RaftTransport {
         clock.heard(batch);
         disks.heard(batch.from(), batch.space());
         Round.run(() -> {
+            if (batch.probe() != null) {
+                confirmer.receive(batch.from(), batch.probe());
+            }
             for (var envelope : batch.envelopes()) {
                 var replica = replicas.get(envelope.partition());
                 if (replica != null && !replica.isStuck()) {
@@ -163,7 +187,7 @@ public final class RaftTransport {
     /** Broadcasts this node's disk space level and clock. Call this at least once a second. */
     public synchronized void report(DiskSpace space) {
         disks.heard(self, space);
-        nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));
+        nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of(), null));
     }
 
     /** Completes when the received entry is in the journal. */

@@ -50,11 +50,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether one replica may serve a read without asking other replicas, and serves the read on the calling
- * thread. So a strong read needs no message to an actor.
+ * Decides whether one replica may serve a read, and runs the read on the calling thread. So a strong read needs no message to
+ * an actor. Its caller holds the result back until the {@link ReadConfirmer} has confirmed the primary.
  *
- * <p>Every read checks its condition, takes a snapshot of the store, and checks the condition again. The condition is a
- * valid lease, or data that is fresh enough for the read level. A check of the lease reads the {@link ReplicaStatus}
+ * <p>Every read checks its condition, takes a snapshot of the store, and checks the condition again. The condition is
+ * data that is fresh enough for the read level, or the role of a serving primary, with a valid lease if the level trusts that. A check of the lease reads the {@link ReplicaStatus}
  * once, and reads the clock only afterwards. {@link ReplicaProgress} has the rules for the writer. A read that meets a
  * locked key waits: see {@link ReadLocks}. Thread-safe.
  */
@@ -63,9 +63,23 @@ public final class ReadGate {
      * The result of a read.
      *
      * @param index no value that was read is newer than the log entry at this index
-     * @param strong whether the leader lease was valid during the read
+     * @param strong whether the replica has read as the primary
+     * @param unconfirmed the primary's status, which a majority must confirm before anybody sees the outcomes; null if the
+     *     read needs no confirmation
      */
-    public record Result(List<GetOutcome> outcomes, long index, boolean strong) {}
+    public record Result(
+            List<GetOutcome> outcomes,
+            long index,
+            boolean strong,
+            @Nullable Status unconfirmed) {
+        public long bytes() {
+            long bytes = 0;
+            for (var outcome : outcomes) {
+                bytes += outcome.getSerializedSize();
+            }
+            return bytes;
+        }
+    }
 
     /**
      * After corruption was found on this node, reads wait this long for another replica to become primary. A primary
@@ -99,6 +113,8 @@ public final class ReadGate {
     private final ColdReads coldReads;
     private final RequestWatch watch;
     private final LongAdder readsServed;
+    private final ReadConfirmer confirmer;
+    private final Supplier<ClusterFacts> cluster;
     private final StalenessTracker staleness = new StalenessTracker();
     private final Semaphore commandPermits = new Semaphore(MAX_CONCURRENT_COMMANDS);
 
@@ -115,7 +131,11 @@ public final class ReadGate {
             RequestWatch watch,
             RemovalHistory removals,
             LongAdder readsServed,
-            Supplier<OptionalLong> corruptSinceNanos) {
+            Supplier<OptionalLong> corruptSinceNanos,
+            ReadConfirmer confirmer,
+            Supplier<ClusterFacts> cluster) {
+        this.confirmer = confirmer;
+        this.cluster = cluster;
         this.self = self;
         this.id = id;
         this.store = store;
@@ -247,7 +267,7 @@ public final class ReadGate {
     }
 
     /**
-     * Reads keys, if this replica may serve the read without asking other replicas. Returns empty otherwise.
+     * Reads keys, if this replica may serve the read. Returns empty otherwise.
      *
      * @throws io.aitta.kv.space.WrongPartition if this replica does not own all of the keys
      * @throws KeyLocked if the read must wait for the release of a lock, or for a log entry
@@ -320,19 +340,55 @@ public final class ReadGate {
             }
         } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && now - begun < TIME_SLICE_NANOS);
         cost.worked(now - begun);
-        return new Result(outcomes, progress.newestIndex(), permission.isLease);
+        // A declined attempt shows no data, so its write need not wait for a confirmation.
+        boolean isDeclined = gets.get(0).hasAttempt() && !outcomes.get(0).hasAttempt();
+        return isDeclined ? new Result(outcomes, progress.newestIndex(), false, null) : resultOf(outcomes, permission);
+    }
+
+    private Result resultOf(List<GetOutcome> outcomes, Permission permission) {
+        return new Result(outcomes, progress.newestIndex(), permission.isPrimary, permission.unconfirmed);
     }
 
     /**
-     * Reads if this replica may serve reads at this level without asking other replicas. This is checked again after
-     * the read, because the machine may have paused meanwhile. The data could then be older than allowed, or the lease
-     * could have expired.
+     * Whether a read at this level must be confirmed first, if it has no {@link Result}. Once a majority has confirmed the
+     * status of {@link #confirmable}, every later state of this replica is fresh enough for the read.
+     */
+    public boolean needsConfirmation(ReadLevel level) {
+        var now = progress.raft();
+        return !isFreshEnough(level) && !trustsLease(level) && (now == null || !isOnlyVoter(now));
+    }
+
+    /** The status of this replica if it is a primary that a majority may confirm; otherwise null. */
+    public @Nullable Status confirmable() {
+        var now = progress.open();
+        return now != null && isConfirmable(now) ? now.raft() : null;
+    }
+
+    private boolean isConfirmable(ReplicaStatus.Open now) {
+        return now.isServing() && (isOnlyVoter(now.raft()) || now.raft().quorumReachable() && confirmer.maySend(id));
+    }
+
+    private static boolean isOnlyVoter(Status primary) {
+        return primary.membership().voters().size() == 1;
+    }
+
+    /** A bound on staleness is measured by the clock in any case. */
+    private boolean trustsLease(ReadLevel level) {
+        return ReadLevel.LEASE.equals(level)
+                || level instanceof ReadLevel.Eventual
+                || !cluster.get().confirmsReads();
+    }
+
+    /**
+     * Reads if this replica may serve reads at this level. This is checked again after the read, because the machine may
+     * have paused meanwhile. The data could then be older than allowed, or the lease could have expired. The caller must have
+     * got the confirmation that {@link #needsConfirmation} asks for.
      *
-     * @param reading reads the data; its argument tells whether the leader lease is valid
+     * @param reading reads the data; its argument tells whether the replica reads as the primary
      * @param otherwise receives the result if the second check fails, for example to close it
      */
     public <T> Optional<T> read(ReadLevel level, Function<Boolean, T> reading, Consumer<T> otherwise) {
-        return readChecked(level, permission -> reading.apply(permission.isLease), otherwise);
+        return readChecked(level, permission -> reading.apply(permission.isPrimary), otherwise);
     }
 
     private <T> Optional<T> readChecked(ReadLevel level, Function<Permission, T> reading, Consumer<T> otherwise) {
@@ -365,7 +421,7 @@ public final class ReadGate {
      */
     boolean isSealedFor(ReadLevel level) {
         return generation.sealLevelOf(store.applyState()) == SealLevel.SEAL_LEVEL_ALL
-                && (ReadLevel.STRONG.equals(level)
+                && (level instanceof ReadLevel.Strong
                         || level instanceof ReadLevel.Eventual eventual && eventual.maxStalenessMillis() > 0);
     }
 
@@ -392,36 +448,46 @@ public final class ReadGate {
 
     private <T> Optional<T> readIfAllowed(ReadLevel level, Function<Permission, T> reading, Consumer<T> otherwise) {
         if (isFreshEnough(level)) {
-            var read = new Permission(false, () -> isFreshEnough(level)).read(reading, otherwise);
+            var read = new Permission(false, null, () -> isFreshEnough(level)).read(reading, otherwise);
             if (read.isPresent()) {
                 return read;
             }
         }
         var before = progress.open();
-        if (before == null || !before.isLeased(clock) || isAboutToApply(level, before.raft())) {
+        boolean trustsLease = trustsLease(level);
+        if (before == null || !mayReadAsPrimary(before, trustsLease) || isAboutToApply(level, before.raft())) {
             return Optional.empty();
         }
-        BooleanSupplier isStillLeased = () -> {
+        BooleanSupplier isStillPrimary = () -> {
             var after = progress.open();
             return after != null
-                    && after.isLeased(clock)
+                    && mayReadAsPrimary(after, trustsLease)
                     && after.raft().term().equals(before.raft().term());
         };
-        return new Permission(true, isStillLeased).read(reading, otherwise);
+        var unconfirmed = trustsLease || isOnlyVoter(before.raft()) ? null : before.raft();
+        return new Permission(true, unconfirmed, isStillPrimary).read(reading, otherwise);
+    }
+
+    private boolean mayReadAsPrimary(ReplicaStatus.Open now, boolean trustsLease) {
+        return trustsLease ? now.isLeased(clock) : isConfirmable(now);
     }
 
     /**
-     * The condition under which a read is served: a valid lease, or data that is fresh enough. The condition must still
+     * The condition under which a read is served: the role of the primary, or data that is fresh enough. The condition must still
      * hold after the read has taken its snapshot of the store.
      */
     private static final class Permission {
-        final boolean isLease;
+        final boolean isPrimary;
+        /** See {@link Result#unconfirmed}. */
+        final @Nullable Status unconfirmed;
+
         private final BooleanSupplier holds;
         /** The result of {@link #recheck}; null if that was not called. */
         private @Nullable Boolean hasHeld;
 
-        Permission(boolean isLease, BooleanSupplier holds) {
-            this.isLease = isLease;
+        Permission(boolean isPrimary, @Nullable Status unconfirmed, BooleanSupplier holds) {
+            this.isPrimary = isPrimary;
+            this.unconfirmed = unconfirmed;
             this.holds = holds;
         }
 
@@ -502,10 +568,7 @@ public final class ReadGate {
             return readWatched(gets, level, permission, nowMillis);
         }
         var response = WatermarkCheck.serve(gets.get(0).getSince(), strongReads(permission, nowMillis), removals);
-        return new Result(
-                List.of(GetOutcome.newBuilder().setSince(response).build()),
-                progress.newestIndex(),
-                permission.isLease);
+        return resultOf(List.of(GetOutcome.newBuilder().setSince(response).build()), permission);
     }
 
     private WatermarkCheck.Source strongReads(Permission permission, long readMillis) {
@@ -559,7 +622,7 @@ public final class ReadGate {
                     : GetOutcome.newBuilder()
                             .setRedis(commands.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED))
                             .build();
-            return new Result(List.of(rejected), progress.newestIndex(), permission.isLease);
+            return resultOf(List.of(rejected), permission);
         }
         try {
             return readFromStore(gets, level, permission, nowMillis);
@@ -572,6 +635,6 @@ public final class ReadGate {
         var outcomes = locks.get(gets, level, nowMillis, permission::recheck);
         readsServed.add(outcomes.size());
         cost.read(gets, outcomes.size());
-        return new Result(outcomes, progress.newestIndex(), permission.isLease);
+        return resultOf(outcomes, permission);
     }
 }

@@ -49,7 +49,7 @@ final class ReadLocks {
     }
 
     static boolean respectsLocks(ReadLevel level) {
-        return level instanceof ReadLevel.Session session ? session.index() > 0 : ReadLevel.STRONG.equals(level);
+        return level instanceof ReadLevel.Session session ? session.index() > 0 : level instanceof ReadLevel.Strong;
     }
 
     /**

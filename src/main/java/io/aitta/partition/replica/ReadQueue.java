@@ -23,7 +23,6 @@ import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Comparator;
-import java.util.List;
 import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -370,8 +369,8 @@ final class ReadQueue {
         }
     }
 
-    private static boolean sendIfPresent(Replica.Read read, Optional<ReadGate.Result> found) {
-        found.ifPresent(values -> send(read, values));
+    private boolean sendIfPresent(Replica.Read read, Optional<ReadGate.Result> found) {
+        found.ifPresent(values -> local.respond(read, values, () -> requeue(read)));
         return found.isPresent();
     }
 
@@ -400,7 +399,7 @@ final class ReadQueue {
      */
     private boolean startBulk(Replica.Read read, ReadLevel level) {
         long freshIndex = local.reads()
-                .read(ReadLevel.STRONG, leased -> local.progress().newestIndex(), _ -> {})
+                .read(ReadLevel.LEASE, leased -> local.progress().newestIndex(), _ -> {})
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =
                 result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));
@@ -421,11 +420,5 @@ final class ReadQueue {
 
     private static void send(Replica.Read read, long freshIndex, BulkReply reply) {
         read.replyTo().tell(new Replica.ReadResult(read.correlation(), freshIndex, reply));
-    }
-
-    private static void send(Replica.Read read, ReadGate.Result reading) {
-        read.replyTo()
-                .tell(new Replica.ReadValues(
-                        read.correlation(), reading.index(), reading.strong(), List.copyOf(reading.outcomes())));
     }
 }

@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.PeerMessage;
+import io.aitta.raft.ReadConfirmations.Witness;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import java.time.Duration;
@@ -162,7 +163,11 @@ public final class Replica {
         }
     }
 
-    /** A read of any kind: see {@link Query}. */
+    /**
+     * A read of any kind: see {@link Query}.
+     *
+     * @param witness the replica of the node that has sent the read to this node; null if there is none
+     */
     public record Read(
             ReadLevel level,
             long sinceNanos,
@@ -170,8 +175,21 @@ public final class Replica {
             Requester replyTo,
             long correlation,
             int hops,
-            Query query)
+            Query query,
+            @Nullable Witness witness)
             implements Request {
+        /** A read of this node. */
+        public Read(
+                ReadLevel level,
+                long sinceNanos,
+                long deadlineNanos,
+                Requester replyTo,
+                long correlation,
+                int hops,
+                Query query) {
+            this(level, sinceNanos, deadlineNanos, replyTo, correlation, hops, query, null);
+        }
+
         @Override
         public void forward(ReplicaRefs.Ref to) {
             to.tell(new Read(level, sinceNanos, deadlineNanos, replyTo, correlation, hops + 1, query));
@@ -230,7 +248,7 @@ public final class Replica {
      * The outcomes of all reads, or of a prefix of them: see {@link ReadGate#readFirst}.
      *
      * @param index no value that was read is newer than the log entry at this index
-     * @param strong whether the values were read by the primary under its lease
+     * @param strong whether the values were read by the primary
      */
     public record ReadValues(long correlation, long index, boolean strong, List<GetOutcome> outcomes)
             implements ReadResponse {}

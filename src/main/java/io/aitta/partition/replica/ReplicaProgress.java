@@ -2,11 +2,13 @@ package io.aitta.partition.replica;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.Invariant;
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ReplicaStatus.Closed;
 import io.aitta.partition.replica.ReplicaStatus.Open;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.raft.Status;
+import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.List;
 import java.util.Optional;
@@ -25,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  *       if {@link ReadGate} finds the lease both before and after it takes a snapshot, the snapshot is current.
  *   <li>{@link #beginApplying} precedes the change of the store. So {@link #newestIndex}, called after a read, covers
  *       all that the read has seen.
+ *   <li>{@link #enterTerm} precedes every message of that term. So a replica that has voted for a successor confirms no read
+ *       of the former primary.
  * </ol>
  */
 public final class ReplicaProgress {
@@ -35,6 +39,9 @@ public final class ReplicaProgress {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
     private volatile ReplicaStatus status = Closed.STARTING;
+
+    /** The term of the last message, or a newer one. The term of {@link #status} may be older. */
+    private volatile Term term = Term.ZERO;
 
     /** The store may show entries up to this index, even if its apply state does not say so yet. */
     private volatile long applying;
@@ -64,6 +71,15 @@ public final class ReplicaProgress {
     @Nullable
     Status raft() {
         return status instanceof Open open ? open.raft() : null;
+    }
+
+    /**
+     * The newest term in which this replica may have sent a message. {@link Term#ZERO} unless it has replayed its binlog and
+     * belongs to its group: it could then have forgotten a vote.
+     */
+    Term termAsMember(NodeId self) {
+        var now = raft();
+        return now != null && now.membership().contains(self) ? term : Term.ZERO;
     }
 
     boolean isStarting() {
@@ -111,6 +127,12 @@ public final class ReplicaProgress {
 
     void publish(Open next) {
         replace(next, next.raft());
+    }
+
+    void enterTerm(Term current) {
+        if (!current.equals(term)) {
+            term = current;
+        }
     }
 
     /** Stops strong reads, until the log publishes a status again. */

@@ -22,7 +22,7 @@ sealed interface ReplicaStatus {
      * @param raft the Raft status after the last step
      * @param leasedSinceNanos when the lease began: the send time of the message that a majority has acknowledged. If
      *     the machine has been suspended since then, the lease is invalid
-     * @param isSplitting whether this primary has proposed a split and not applied it yet. Its lease allows no reads
+     * @param isSplitting whether this primary has proposed a split and not applied it yet. It serves no reads
      *     meanwhile: the other replicas may learn of the commit first, and elect a primary for the child, because the
      *     child's voters have promised no lease
      * @param batchesMayOverlap whether the log can evaluate another batch before the earlier entries are committed
@@ -31,9 +31,14 @@ sealed interface ReplicaStatus {
     record Open(
             Status raft, long leasedSinceNanos, boolean isSplitting, boolean batchesMayOverlap, long transferBegunNanos)
             implements ReplicaStatus {
-        /** Whether strong reads may be served now. */
+        /** Whether the store has every acknowledged write, unless another replica has become primary. */
+        boolean isServing() {
+            return !isSplitting && raft.serving();
+        }
+
+        /** Whether reads may be served now without a confirmation, if the clocks can be trusted. */
         boolean isLeased(NodeClock clock) {
-            return !isSplitting && !clock.hasJumpedSince(leasedSinceNanos) && raft.mayRead(clock.nanos());
+            return isServing() && !clock.hasJumpedSince(leasedSinceNanos) && raft.mayRead(clock.nanos());
         }
 
         Open withoutLease() {

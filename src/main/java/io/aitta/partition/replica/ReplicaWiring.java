@@ -91,7 +91,9 @@ public record ReplicaWiring(
                 stalls.stuck().requestsOf(id),
                 resources.removals(),
                 resources.counters().readsServed(),
-                resources.corruptSinceNanos());
+                resources.corruptSinceNanos(),
+                resources.confirmer(),
+                cluster);
         return new LocalReplica(
                 self,
                 id,
@@ -101,6 +103,7 @@ public record ReplicaWiring(
                 generation,
                 progress,
                 reads,
+                resources.confirmer(),
                 resources.logCache().newTail(),
                 resources.elections().newTicket(id),
                 resources.clock(),

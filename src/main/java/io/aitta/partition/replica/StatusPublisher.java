@@ -33,8 +33,12 @@ final class StatusPublisher {
         this.proposer = log.proposer();
     }
 
-    /** Revokes the lease for local readers before a message is sent that may make another replica primary. */
-    void revokeLease() {
+    /**
+     * Must be called before a message is sent, which may make another replica primary. From then on, this replica neither
+     * serves nor confirms the reads of an earlier term.
+     */
+    void beforeSending() {
+        progress.enterTerm(raft.term());
         var published = progress.open();
         if (published != null && published.raft().serving() && !raft.isServing()) {
             progress.publish(published.withoutLease());

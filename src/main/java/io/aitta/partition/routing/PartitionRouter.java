@@ -14,6 +14,7 @@ import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.ReadConfirmer;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
 import io.aitta.partition.replica.Requester;
@@ -62,8 +63,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The entry point for this node's requests to partitions. If a replica of this node may serve a read, the calling thread does so
- * immediately. Every other request goes to a replica through {@link RequestSender}. Writes first wait in {@link Lanes}, and the
+ * The entry point for this node's requests to partitions. If a replica of this node may serve a read, the calling thread runs it
+ * immediately, and only the response to a strong read waits for the {@link ReadConfirmer}. Every other request goes to a replica through {@link RequestSender}. Writes first wait in {@link Lanes}, and the
  * reads that reach a partition in the same round are sent as one ({@link Coalescer}). Thread-safe.
  *
  * <p>Scans, counts and changes are reads too ({@link Query}). They differ in two ways: {@link BulkReads} serves them on its
@@ -325,8 +326,25 @@ public final class PartitionRouter implements PartitionAccess {
             try {
                 var reading = local.reads().readUnlessBusy(gets, level, acceptsPart);
                 if (reading.isPresent()) {
-                    return CompletableFuture.completedFuture(new GetReply.Found(
-                            reading.get().outcomes(), reading.get().index()));
+                    var result = reading.get();
+                    var found = new GetReply.Found(result.outcomes(), result.index());
+                    if (result.unconfirmed() == null) {
+                        return CompletableFuture.completedFuture(found);
+                    }
+                    var read = new PendingRequest.KeyRead(
+                            partition, clock.nanos(), deadlineNanos, gets, level, acceptsPart);
+                    local.confirmer()
+                            .confirm(new ReadConfirmer.Read(
+                                    local,
+                                    result.unconfirmed(),
+                                    null,
+                                    deadlineNanos,
+                                    result.bytes(),
+                                    acceptsPart && result.outcomes().size() == gets.size(),
+                                    () -> read.response.complete(found),
+                                    () -> outgoingReads.add(read),
+                                    read::reject));
+                    return read.response;
                 }
             } catch (RowReader.NotCached cold) {
                 isCold = true;

@@ -5,8 +5,10 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.raft.Entry;
 import io.aitta.raft.PeerMessage;
+import io.aitta.raft.ReadProbe;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Raft messages that one node sends to another at one time, for any partitions. {@link PeerCodec} encodes it.
@@ -16,6 +18,7 @@ import java.util.List;
  * @param echoNanos the {@code sentNanos} of the last batch that the sender has received from the receiver, plus the time
  *     since that batch arrived; 0 if there is none
  * @param space the free space on the sender's disks
+ * @param probe null unless the batch carries a probe, or the response to one, instead of envelopes
  */
 public record MessageBatch(
         NodeId from,
@@ -24,9 +27,22 @@ public record MessageBatch(
         long sentNanos,
         long echoNanos,
         DiskSpace space,
-        List<Envelope> envelopes) {
+        List<Envelope> envelopes,
+        @Nullable ReadProbe probe) {
     /** The maximum size of a message without entries. */
     static final int ENVELOPE_BYTES = 256;
+
+    /** A batch without a probe. */
+    public MessageBatch(
+            NodeId from,
+            NodeId to,
+            NodeClock.Reading clocks,
+            long sentNanos,
+            long echoNanos,
+            DiskSpace space,
+            List<Envelope> envelopes) {
+        this(from, to, clocks, sentNanos, echoNanos, space, envelopes, null);
+    }
 
     /** A message between two replicas of a partition. */
     public record Envelope(PartitionId partition, PeerMessage message) {
@@ -37,7 +53,12 @@ public record MessageBatch(
     }
 
     long size() {
-        long bytes = ENVELOPE_BYTES;
+        int probed = switch (probe) {
+            case null -> 0;
+            case ReadProbe.Request request -> request.partitions().size();
+            case ReadProbe.Response response -> response.terms().size();
+        };
+        long bytes = ENVELOPE_BYTES * (1L + probed);
         for (var envelope : envelopes) {
             bytes += envelope.size();
         }

@@ -20,6 +20,7 @@ import io.aitta.proto.record.v1.TransferNow;
 import io.aitta.proto.record.v1.VoteReply;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.PeerMessage;
+import io.aitta.raft.ReadProbe;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.JournalFormatException;
@@ -64,6 +65,11 @@ public final class PeerCodec {
                     .setPartition(next.partition().partition())
                     .setMessage(encode(next.message())));
         }
+        switch (batch.probe()) {
+            case null -> {}
+            case ReadProbe.Request request -> record.setProbeRequest(ProbeCodec.encode(request));
+            case ReadProbe.Response response -> record.setProbeResponse(ProbeCodec.encode(response));
+        }
         return record.build();
     }
 
@@ -97,7 +103,12 @@ public final class PeerCodec {
                 record.getSpace() == PeerBatchRecord.DiskSpace.UNRECOGNIZED
                         ? DiskSpace.ENOUGH
                         : DiskSpace.valueOf(record.getSpace().name()),
-                envelopes);
+                envelopes,
+                switch (record.getProbeCase()) {
+                    case PROBE_REQUEST -> ProbeCodec.request(record.getProbeRequest());
+                    case PROBE_RESPONSE -> ProbeCodec.response(record.getProbeResponse());
+                    case PROBE_NOT_SET -> null;
+                });
     }
 
     /** @param previous the previous heartbeat on the connection, to encode only the changes of its reachable nodes; or null */

@@ -24,6 +24,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.redis.DataCommands;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -109,8 +110,9 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
         var gets = new ArrayList<GetOperation>(group.size());
         group.forEach(fragment -> gets.add(ReadAttempts.of(fragment.operation(), isStrong)));
         long attemptDeadline = deadlineNanos - (deadlineNanos - System.nanoTime()) / 4;
+        var level = levelIn(group.get(0).table, isStrong ? ReadLevel.STRONG : ofClient);
         return partitions
-                .getFirst(group.get(0).partition, gets, isStrong ? ReadLevel.STRONG : ofClient, attemptDeadline)
+                .getFirst(group.get(0).partition, gets, level, attemptDeadline)
                 .toCompletableFuture()
                 .thenCompose(reply -> {
                     if (reply instanceof GetReply.Found found) {
@@ -128,6 +130,13 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                     group.forEach(Fragment::endAttempt);
                     return runFirst(group, ofClient, deadlineNanos);
                 });
+    }
+
+    /** A Redis client cannot choose reads under the lease, so its table chooses for it. */
+    private static ReadLevel levelIn(TableRoutes table, ReadLevel ofClient) {
+        return ofClient.equals(ReadLevel.STRONG) && table.defaultConsistency() == ReadConsistency.READ_CONSISTENCY_LEASE
+                ? ReadLevel.LEASE
+                : ofClient;
     }
 
     private boolean deservesSameAttempt(Rejection rejection, TableRoutes table) {
@@ -309,9 +318,10 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
             Function<Rejection, CompletableFuture<Void>> onRejection) {
         var partition = group.get(0).partition;
         var gets = Lists.transform(group, fragment -> requireNonNull(fragment.read));
+        var inTable = levelIn(group.get(0).table, level);
         var response = acceptsPart
-                ? partitions.getFirst(partition, gets, level, deadlineNanos)
-                : partitions.get(partition, gets, level, deadlineNanos);
+                ? partitions.getFirst(partition, gets, inTable, deadlineNanos)
+                : partitions.get(partition, gets, inTable, deadlineNanos);
         return response.toCompletableFuture().thenCompose(reply -> {
             if (!(reply instanceof GetReply.Found found)) {
                 return onRejection.apply((Rejection) reply);

@@ -210,6 +210,9 @@ final class TableRules {
         if (options.getPreviousValues()) {
             Validation.requireFeature(topology, Feature.PREVIOUS_VALUES, "options.previous_values");
         }
+        if (options.getDefaultReadConsistency() == ReadConsistency.READ_CONSISTENCY_LEASE) {
+            Validation.requireFeature(topology, Feature.CONFIRMED_READS, "options.default_read_consistency");
+        }
         if (options.hasPipelineOrder()) {
             Validation.rejectField(
                     options.getPipelineOrder() == PipelineOrder.UNRECOGNIZED || options.getPipelineOrderValue() == 0,
@@ -233,7 +236,7 @@ final class TableRules {
                         || options.hasDefaultReadConsistency() && options.getDefaultReadConsistencyValue() == 0,
                 ErrorReason.BAD_OPTION,
                 "options.default_read_consistency",
-                "it must be READ_CONSISTENCY_STRONG, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
+                "it must be READ_CONSISTENCY_STRONG, READ_CONSISTENCY_LEASE, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
         Validation.rejectField(
                 options.getRedisMode() == RedisMode.UNRECOGNIZED
                         || options.hasRedisMode() && options.getRedisModeValue() == 0,

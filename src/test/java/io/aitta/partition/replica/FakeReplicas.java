@@ -78,7 +78,7 @@ public final class FakeReplicas {
         return new RaftTransport(
                 self,
                 node.replicas(),
-                node.participation(),
+                node.confirmer(),
                 node.clock(),
                 node.stalls(),
                 node.roundTrips(),

@@ -177,7 +177,7 @@ public final class LiveNode implements AutoCloseable {
                 options(setup.snapshots(), sizes),
                 new DataPlaneServices(
                         placements,
-                        () -> ClusterFacts.UNKNOWN,
+                        () -> ClusterFacts.NEW_CLUSTER,
                         BulkReader.NONE,
                         observers,
                         logs -> new LogWiring(logs.node(), logs.router(), setup.publications(logs.publications())),

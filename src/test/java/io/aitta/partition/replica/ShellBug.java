@@ -5,8 +5,8 @@ import io.aitta.partition.replica.ShellTrouble.Kind;
 /** Faults that a {@link ShellWorld} can have on purpose. Its checks must find each of them. */
 enum ShellBug {
     NONE(null),
-    /** The wall clock is not set after a suspension, so the node cannot detect it. */
-    SUSPENSION_UNSEEN(Kind.SUSPENSION),
+    /** Strong reads are not confirmed, in a world whose nodes cannot detect a suspension. */
+    READS_TRUST_THE_LEASE(Kind.SUSPENSION),
     /** Disks acknowledge writes before they are durable. */
     DISKS_LIE(Kind.POWER_CUT),
     /** Some responses of replicas are lost, though no link is cut. */

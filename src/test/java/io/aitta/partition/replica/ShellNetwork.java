@@ -15,6 +15,7 @@ import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.platform.health.HealthMonitor;
 import io.aitta.proto.record.v1.DataMessage;
+import io.aitta.raft.ReadProbe;
 import io.aitta.sim.VirtualProcess;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -53,6 +54,9 @@ final class ShellNetwork {
         /** Whether a cut has dropped a message, and the data connection has yet to break for it. */
         boolean owesReset;
     }
+
+    /** The number of probes that all nodes have sent for their strong reads. */
+    int probes;
 
     private final ShellWorld world;
     private final Table<NodeId, NodeId, Link> links = HashBasedTable.create();
@@ -145,6 +149,7 @@ final class ShellNetwork {
 
         @Override
         public void send(NodeId to, MessageBatch batch) {
+            probes += batch.probe() instanceof ReadProbe.Request ? 1 : 0;
             byte[] message = PeerCodec.encode(batch);
             if (message.length > SizeLimits.FRAME) {
                 throw world.failed("a message of " + message.length + " bytes would be dropped");

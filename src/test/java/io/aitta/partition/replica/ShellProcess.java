@@ -195,7 +195,7 @@ final class ShellProcess {
                 ReplicaMetrics.none());
         return new DataPlaneServices(
                 world.placements.apply(node),
-                () -> ClusterFacts.UNKNOWN,
+                () -> world.planted == ShellBug.READS_TRUST_THE_LEASE ? ClusterFacts.UNKNOWN : ClusterFacts.NEW_CLUSTER,
                 BulkReader.NONE,
                 observers,
                 entities::logsOf,
@@ -260,7 +260,7 @@ final class ShellProcess {
         world.time.after(nanos, () -> {
             suspendedAtNanos = -1;
             stoodStillNanos += nanos;
-            wallIsWrongByNanos += world.planted == ShellBug.SUSPENSION_UNSEEN ? nanos : 0;
+            wallIsWrongByNanos += world.hidesSuspensions ? nanos : 0;
             virtual.resume();
         });
     }

@@ -222,6 +222,12 @@ class ShellSimulationTest {
 
     @Test
     @Simulator(minSeeds = 2, weight = 1)
+    void machinesWhoseClocksStandStillServeNoStaleRead() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "paused", world -> world.hidesSuspensions = true));
+    }
+
+    @Test
+    @Simulator(minSeeds = 2, weight = 1)
     void locksAreExclusiveAndFairWhileClocksStepAndReplicasMove() {
         Seeds.each(seed -> run(seed, ShellBug.NONE, "locks", world -> {
             world.hasPlainClients = true;
@@ -282,7 +288,7 @@ class ShellSimulationTest {
             case CLAIM_IS_UNCONDITIONAL -> 8;
             case FAILOVER_LOSES_LOCKS -> 11;
             case CANCELLED_CALL_RELEASES_LATER_GRANT -> 27;
-            case SUSPENSION_UNSEEN -> 10;
+            case READS_TRUST_THE_LEASE -> 10;
             case EVALUATES_TOO_EARLY, FAILS_CONDITION_WITHOUT_LEASE -> 25;
             case LEASE_BY_WALL_CLOCK -> 3;
             case LOCK_KEYS_EXPIRE -> 32;
@@ -309,6 +315,7 @@ class ShellSimulationTest {
     private List<String> run(long seed, ShellBug planted, String name) {
         return run(seed, planted, name, world -> {
             world.hasScripts = planted == ShellBug.SCRIPTS_READ_SECONDARIES;
+            world.hidesSuspensions = planted == ShellBug.READS_TRUST_THE_LEASE;
             world.hasOnlyRanges = planted.needsRanges();
             world.hasPlainClients = planted.needsPlainClients();
             world.hasTimedClients = planted.needsTimedClients();

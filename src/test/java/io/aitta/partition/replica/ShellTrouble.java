@@ -36,7 +36,8 @@ final class ShellTrouble {
         // Among frequent faults, few moves reach their end.
         boolean isCalm = world.hasMoves && world.random.nextBoolean();
         this.intervalNanos = (isCalm ? 4_000 : 50 + world.random.nextInt(1_000)) * MILLI;
-        this.favourite = world.planted.shownBy == null ? anyKind() : world.planted.shownBy;
+        var shownBy = world.hidesSuspensions ? Kind.SUSPENSION : world.planted.shownBy;
+        this.favourite = shownBy == null ? anyKind() : shownBy;
     }
 
     private Kind anyKind() {

@@ -122,6 +122,9 @@ final class ShellWorld extends World<Random> implements AutoCloseable {
     /** Whether nodes, disks and links fail. Without that, {@link ShellLocks} also check the order of their grants. */
     boolean hasTrouble = true;
 
+    /** Whether the wall clock of a suspended machine stands still too, so that its node cannot detect the suspension. */
+    boolean hidesSuspensions;
+
     /** Whether replicas keep moving from node to node. */
     boolean hasMoves;
 

@@ -12,11 +12,13 @@ import io.aitta.platform.health.Heartbeat;
 import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.PeerMessage;
+import io.aitta.raft.ReadProbe;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -42,6 +44,23 @@ class PeerCodecTest {
                         + "221d" + "0a0174" + "1003" + "1801" + "2214" + "0802"
                         + "3210" + "080a" + "1004" + "1802" + "2804" + "3080cab5ee01" + "3804"
                         + "28e807");
+    }
+
+    @Test
+    void theBytesOfAProbeAndOfItsResponseNeverChange() {
+        var partition = new PartitionId("t", 3, 1);
+        String head = "0801" + "12026e31" + "1a026e32";
+        String id = "090500000000000000";
+        Map.of(
+                        new ReadProbe.Request(5, List.of(partition)), "5212" + id + "1207" + "0a017410031801",
+                        new ReadProbe.Response(5, Map.of(partition, new Term(2))),
+                                "5a14" + id + "1209" + "0a017410031801" + "2002")
+                .forEach((probe, bytes) -> {
+                    var said = new MessageBatch(
+                            N1, N2, new NodeClock.Reading(0, 0), 0, 0, DiskSpace.ENOUGH, List.of(), probe);
+                    assertThat(HexFormat.of().formatHex(PeerCodec.encode(said))).isEqualTo(head + bytes);
+                    assertThat(PeerCodec.decode(PeerCodec.encode(said))).isEqualTo(said);
+                });
     }
 
     @Test

@@ -18,6 +18,7 @@ import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PinnedStates;
+import io.aitta.partition.replica.ReadConfirmer;
 import io.aitta.partition.replica.ReadGate;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.binlog.ChangeLog;
@@ -113,6 +114,37 @@ public final class BulkReads implements BulkReader {
 
     @Override
     public boolean tryStart(
+            LocalReplica replica,
+            Query query,
+            ReadLevel level,
+            long deadlineNanos,
+            Consumer<Optional<BulkReply>> then) {
+        if (continuesEarlierRead(query) || !replica.reads().needsConfirmation(level)) {
+            return tryStartConfirmed(replica, query, level, deadlineNanos, then);
+        }
+        // The confirmation comes first, so that a read that gets none has opened no snapshot and no cursor.
+        var primary = replica.reads().confirmable();
+        if (primary == null || replica.reads().waitsForLock(query, level)) {
+            return false;
+        }
+        Runnable retry = () -> then.accept(Optional.empty());
+        Runnable start = () -> {
+            if (!tryStartConfirmed(replica, query, level, deadlineNanos, then)) {
+                retry.run();
+            }
+        };
+        Consumer<Rejection> reject = rejection -> then.accept(Optional.of(rejection));
+        replica.confirmer()
+                .confirm(new ReadConfirmer.Read(replica, primary, null, deadlineNanos, 0, false, start, retry, reject));
+        return true;
+    }
+
+    /** Whether a query reads a state that an earlier request has chosen, and so needs no fresh replica. */
+    private static boolean continuesEarlierRead(Query query) {
+        return !query.snapshot().isEmpty() || query instanceof Query.AtSnapshot;
+    }
+
+    private boolean tryStartConfirmed(
             LocalReplica replica,
             Query query,
             ReadLevel level,

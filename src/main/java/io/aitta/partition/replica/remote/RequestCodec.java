@@ -2,6 +2,7 @@ package io.aitta.partition.replica.remote;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.NodeId;
 import io.aitta.common.keys.KeyPrefixes;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
@@ -16,6 +17,8 @@ import io.aitta.partition.replica.requests.ScanQuery.Keep;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaRequest.Read;
 import io.aitta.proto.record.v1.ReplicaRequest.Write;
+import io.aitta.raft.ReadConfirmations.Witness;
+import io.aitta.raft.Term;
 import java.util.List;
 import java.util.Optional;
 
@@ -41,13 +44,21 @@ public final class RequestCodec {
         return encoded.setWrite(operations);
     }
 
-    static Replica.Request decode(ReplicaRequest request, Requester origin, long nowNanos) {
+    static Replica.Request decode(ReplicaRequest request, NodeId sender, Requester origin, long nowNanos) {
         long since = nowNanos - request.getAgeNanos();
         long deadline = nowNanos + request.getRemainingNanos();
         if (!request.hasWrite()) {
             var read = request.getRead();
+            var witness = read.getSenderTerm() == 0 ? null : new Witness(sender, new Term(read.getSenderTerm()));
             return new Replica.Read(
-                    level(read), since, deadline, origin, request.getCorrelation(), request.getHops(), query(read));
+                    level(read),
+                    since,
+                    deadline,
+                    origin,
+                    request.getCorrelation(),
+                    request.getHops(),
+                    query(read),
+                    witness);
         }
         var write = request.getWrite();
         var operations =
@@ -75,7 +86,11 @@ public final class RequestCodec {
             case ReadLevel.Session session -> read.setSessionIndex(session.index());
             case ReadLevel.Eventual eventual -> read.setMaxStalenessMillis(eventual.maxStalenessMillis());
             case ReadLevel.Live live -> read.setLiveIndex(live.index());
-            case ReadLevel.Strong _ -> {}
+            case ReadLevel.Strong strong -> {
+                if (strong.trustsLease()) {
+                    read.setLease(true);
+                }
+            }
             case ReadLevel.Pinned _ -> throw new IllegalArgumentException("a snapshot is sent as part of the query");
         }
         return read;
@@ -86,6 +101,7 @@ public final class RequestCodec {
             case SESSION_INDEX -> new ReadLevel.Session(read.getSessionIndex());
             case MAX_STALENESS_MILLIS -> new ReadLevel.Eventual(read.getMaxStalenessMillis());
             case LIVE_INDEX -> new ReadLevel.Live(read.getLiveIndex());
+            case LEASE -> ReadLevel.LEASE;
             case LEVEL_NOT_SET -> ReadLevel.STRONG;
         };
     }

@@ -5,6 +5,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Queries;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.ReadGate;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
 import io.aitta.partition.replica.Requester;
@@ -102,6 +103,11 @@ public final class RequestTransport implements ReplicaRefs {
                 .setPartition(PartitionNames.encode(partition))
                 .setOrigin(origin.node().value())
                 .setOriginProcess(origin.process());
+        var own = request instanceof Replica.Read ? replicas.get(partition) : null;
+        if (own != null) {
+            encoded.getReadBuilder()
+                    .setSenderTerm(own.confirmer().termOf(partition).value());
+        }
         if (!network.offer(node, DataMessage.newBuilder().setRequest(encoded).build())) {
             request.reject(ErrorReason.OVERLOADED, overloaded(node));
         }
@@ -110,29 +116,30 @@ public final class RequestTransport implements ReplicaRefs {
     private void deliver(NodeId from, ReplicaRequest encoded) {
         var partition = PartitionNames.decode(encoded.getPartition());
         var origin = new Remote(this, new NodeId(encoded.getOrigin()), encoded.getOriginProcess());
-        var request = RequestCodec.decode(encoded, origin, clock.nanos());
+        var request = RequestCodec.decode(encoded, from, origin, clock.nanos());
         if (request instanceof Replica.Read read
                 && read.query() instanceof Query.Keys keys
                 && Iterables.all(keys.gets(), get -> Queries.needsOnlyValue(get) || get.hasAttempt())) {
-            network.executeForRequestOf(
-                    from,
-                    () -> readHere(partition, read, keys)
-                            .ifPresentOrElse(origin::tell, () -> tellActor(partition, read)));
+            network.executeForRequestOf(from, () -> readHere(partition, read, keys));
         } else {
             tellActor(partition, request);
         }
     }
 
-    private Optional<Replica.ReadValues> readHere(PartitionId partition, Replica.Read read, Query.Keys keys) {
+    private void readHere(PartitionId partition, Replica.Read read, Query.Keys keys) {
+        Runnable leaveToActor = () -> tellActor(partition, read);
         var replica = replicas.get(partition);
         if (replica == null || !readers.tryAcquire()) {
-            return Optional.empty();
+            leaveToActor.run();
+            return;
         }
+        Optional<ReadGate.Result> found;
         try {
-            return replica.tryRead(read, keys);
+            found = replica.tryRead(read, keys);
         } finally {
             readers.release();
         }
+        found.ifPresentOrElse(result -> replica.respond(read, result, leaveToActor), leaveToActor);
     }
 
     private void tellActor(PartitionId partition, Replica.Request request) {

@@ -128,7 +128,7 @@ public interface PartitionAccess {
     /**
      * As {@link #get}, but may serve only the first gets, at least one, if they are slow or their results are large.
      *
-     * <p>If another node serves all gets, the stage completes on an event loop of the transport. The caller may then only build
+     * <p>If all gets are served, the stage may complete on an event loop of the transport. The caller may then only build
      * its response and pass it on. It must not begin another read there, which could wait for this node's disk.
      */
     default CompletionStage<GetReply> getFirst(

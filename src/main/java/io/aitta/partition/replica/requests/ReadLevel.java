@@ -5,12 +5,17 @@ import io.aitta.common.SlotRange;
 
 /** How fresh a read must be. */
 public sealed interface ReadLevel {
-    ReadLevel STRONG = new Strong();
+    ReadLevel STRONG = new Strong(false);
+    ReadLevel LEASE = new Strong(true);
     /** Reads what the chosen replica has applied, however old it is. */
     ReadLevel EVENTUAL = new Eventual(0);
 
-    /** Linearizable: from the primary, under its lease. */
-    record Strong() implements ReadLevel {}
+    /**
+     * Linearizable: from the primary, once a majority has confirmed it.
+     *
+     * @param trustsLease whether the primary's lease replaces the confirmation, which is wrong if its clocks stand still
+     */
+    record Strong(boolean trustsLease) implements ReadLevel {}
 
     /**
      * From any replica that has applied the log up to {@code index}; if no replica reaches that index in time, the

@@ -266,7 +266,7 @@ final class TableCommand extends CommandGroup {
         /** The possible default consistencies of a table. */
         static final class Levels extends ArrayList<String> {
             Levels() {
-                super(List.of("strong", "session", "eventual"));
+                super(List.of("strong", "lease", "session", "eventual"));
             }
         }
 
@@ -298,7 +298,7 @@ final class TableCommand extends CommandGroup {
                 names = "--default-consistency",
                 paramLabel = "LEVEL",
                 completionCandidates = Levels.class,
-                description = "The consistency of reads that do not choose one: strong, session or eventual.")
+                description = "The consistency of reads that do not choose one: strong, lease, session or eventual.")
         private @Nullable String consistency;
 
         @Option(
@@ -355,11 +355,12 @@ final class TableCommand extends CommandGroup {
                 options.setDefaultReadConsistency(
                         switch (consistency) {
                             case "strong" -> ReadConsistency.READ_CONSISTENCY_STRONG;
+                            case "lease" -> ReadConsistency.READ_CONSISTENCY_LEASE;
                             case "session" -> ReadConsistency.READ_CONSISTENCY_SESSION;
                             case "eventual" -> ReadConsistency.READ_CONSISTENCY_EVENTUAL;
                             default ->
                                 throw CommandException.badInput(
-                                        "--default-consistency is one of strong, session or eventual, not "
+                                        "--default-consistency is one of strong, lease, session or eventual, not "
                                                 + Text.quote(consistency));
                         });
             }

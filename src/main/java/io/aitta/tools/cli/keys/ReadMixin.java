@@ -15,7 +15,7 @@ public final class ReadMixin {
     /** The possible values of {@code --consistency}. */
     static final class Levels extends ArrayList<String> {
         Levels() {
-            super(List.of("strong", "session", "eventual", "default"));
+            super(List.of("strong", "lease", "session", "eventual", "default"));
         }
     }
 
@@ -23,7 +23,8 @@ public final class ReadMixin {
             names = "--consistency",
             paramLabel = "LEVEL",
             completionCandidates = Levels.class,
-            description = "Which writes the read sees: strong (all that were acknowledged before it began), session "
+            description = "Which writes the read sees: strong (all that were acknowledged before it began), lease "
+                    + "(as strong and faster, unless the primary's machine was paused), session "
                     + "(all that this client has seen), eventual (those that the nearest replica has) or default "
                     + "(the table's default).")
     private @Nullable String consistency;
@@ -55,10 +56,12 @@ public final class ReadMixin {
             case "default" -> Consistency.TABLE_DEFAULT;
             case "eventual" -> maxStaleness == null ? Consistency.eventual() : Consistency.eventual(maxStaleness);
             case "strong" -> Consistency.STRONG;
+            case "lease" -> Consistency.LEASE;
             case "session" -> Consistency.SESSION;
             default ->
                 throw CommandException.badInput(
-                        "--consistency is one of strong, session, eventual or default, not " + Text.quote(level));
+                        "--consistency is one of strong, lease, session, eventual or default, not "
+                                + Text.quote(level));
         };
     }
 }

@@ -55,7 +55,7 @@ class HistoryLimitsTest extends LiveGroup {
 
     @Test
     void theHistoryIsTrimmedAtOnceOnLowDiskSpaceEvenIfABackupNeedsIt() {
-        cluster = new ClusterFacts(Map.of(), 1);
+        cluster = new ClusterFacts(Map.of(), 1, true);
         budgetBytes = 14 * MIB;
         assertThat(retention.mustShrink()).isFalse();
         checkpoint();

@@ -23,8 +23,10 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 
 /** {@code tools/compare turns}: Aitta, etcd and perhaps another build run at once, so that a drift of the machine meets all. */
 @Command(
@@ -32,7 +34,7 @@ import picocli.CommandLine.Mixin;
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
-            "Measures writes, reads, transfers and a lock through gRPC, in tables of 1 to 256 partitions, beside etcd.",
+            "Measures writes, transfers and a lock through gRPC, in tables of 1 to 256 partitions, beside etcd.",
             "All systems stay up, with three nodes each, and take turns at each load. With --aitta, the other build "
                     + "runs beside this one. Each build needs a warm-up of over three minutes.%n"
         },
@@ -44,7 +46,7 @@ final class TurnsCompare implements Callable<Integer> {
 
     private record Row(TurnsLoad load, int partitions) {}
 
-    private static final List<Row> ROWS = List.of(
+    private static final List<Row> WRITE_ROWS = List.of(
             new Row(TurnsLoad.UNARY_WRITES, 1),
             new Row(TurnsLoad.UNARY_WRITES, 3),
             new Row(TurnsLoad.UNARY_WRITES, 16),
@@ -54,12 +56,19 @@ final class TurnsCompare implements Callable<Integer> {
             new Row(TurnsLoad.SERIAL_WRITES, 1),
             new Row(TurnsLoad.SERIAL_WRITES, 16),
             new Row(TurnsLoad.LARGE_WRITES, 1),
-            new Row(TurnsLoad.UNARY_READS, 1),
-            new Row(TurnsLoad.UNARY_READS, 16),
             new Row(TurnsLoad.TRANSFERS, 16),
             new Row(TurnsLoad.SERIAL_TRANSFERS, 16),
             new Row(TurnsLoad.LOCK, 1),
             new Row(TurnsLoad.STEADY_WRITES, 16));
+
+    private static final List<Row> READ_ROWS = Stream.of(
+                    TurnsLoad.UNARY_READS,
+                    TurnsLoad.SERIAL_READS,
+                    TurnsLoad.GET,
+                    TurnsLoad.SERIAL_GET,
+                    TurnsLoad.PIPELINED_GET)
+            .flatMap(load -> Stream.of(new Row(load, 1), new Row(load, 16)))
+            .toList();
 
     /** @param stores by row, without those that the system lacks */
     private record Rival(String name, Servers servers, Map<Row, BenchStore> stores, ListMultimap<Row, Run> runs) {
@@ -74,6 +83,9 @@ final class TurnsCompare implements Callable<Integer> {
     }
 
     private record Run(double perSecond, double cpuMicros, double p999Millis) {}
+
+    @Option(names = "--reads", description = "Measure strong reads instead, through gRPC and the Redis port.")
+    private boolean measuresReads;
 
     @Mixin
     private WanOptions options;
@@ -92,7 +104,7 @@ final class TurnsCompare implements Callable<Integer> {
             }
             rivals.add(startEtcd(running));
             for (int round = 1; round <= ROUNDS; round++) {
-                for (Row row : ROWS) {
+                for (Row row : rows()) {
                     for (Rival rival : rivals) {
                         if (rival.stores.containsKey(row)) {
                             Run run = run(rival, row, options.duration);
@@ -110,14 +122,19 @@ final class TurnsCompare implements Callable<Integer> {
                 ROUNDS,
                 Durations.format(options.duration),
                 TableCluster.javaOptions(Deployment.JAVA_OPTIONS));
-        docs.update("compare turns", options.report("turns", conditions, table(rivals)), true);
+        String command = measuresReads ? "compare turns --reads" : "compare turns";
+        docs.update(command, options.report("turns", conditions, table(rivals)), true);
         return 0;
+    }
+
+    private List<Row> rows() {
+        return measuresReads ? READ_ROWS : WRITE_ROWS;
     }
 
     private Rival startAitta(Path launcher, String log, Closer running) throws IOException, InterruptedException {
         Servers servers = options.servers(NODES, log);
         running.register(servers::close);
-        var tables = ROWS.stream().map(Row::partitions).distinct().toList();
+        var tables = rows().stream().map(Row::partitions).distinct().toList();
         var deployment = Deployment.aitta(servers, running, launcher, Path.of(System.getProperty("java.home")), tables);
         var client = AittaClient.builder()
                 .endpoints(NodePlan.HOST + ":" + servers.port(0, "grpc"))
@@ -126,7 +143,7 @@ final class TurnsCompare implements Callable<Integer> {
                 .build();
         running.register(client::close);
         var stores = new HashMap<Row, BenchStore>();
-        for (Row row : ROWS) {
+        for (Row row : rows()) {
             BenchStore plain = deployment.stores().of(row.partitions, row.load.scenario);
             stores.put(row, row.load.onAitta(plain, client.table("bench" + row.partitions)));
         }
@@ -139,21 +156,21 @@ final class TurnsCompare implements Callable<Integer> {
         running.register(servers::close);
         var etcd = running.register(new EtcdStore(servers.startEtcd()));
         var stores = new HashMap<Row, BenchStore>();
-        ROWS.forEach(row -> row.load.onEtcd(etcd).ifPresent(store -> stores.put(row, store)));
+        rows().forEach(row -> row.load.onEtcd(etcd).ifPresent(store -> stores.put(row, store)));
         return prepared(new Rival("etcd " + Deployment.version("etcd"), servers, stores), Duration.ZERO);
     }
 
     /** Writes the keys that are read, and then runs all loads in rounds: at least one, and until the time has passed. */
-    private static Rival prepared(Rival rival, Duration warmUp) throws InterruptedException {
+    private Rival prepared(Rival rival, Duration warmUp) throws InterruptedException {
         Instant end = Instant.now().plus(warmUp);
-        for (Row row : ROWS) {
+        for (Row row : rows()) {
             if (row.load == TurnsLoad.UNARY_READS
                     && !bench(rival, row, WARM_UP_SLICE).load()) {
                 throw new IllegalStateException(rival.name + ": the keys were not written");
             }
         }
         do {
-            ROWS.stream()
+            rows().stream()
                     .filter(row -> row.load != TurnsLoad.STEADY_WRITES && rival.stores.containsKey(row))
                     .forEach(row -> requireNoError(
                             rival, row, bench(rival, row, WARM_UP_SLICE).run()));
@@ -187,14 +204,14 @@ final class TurnsCompare implements Callable<Integer> {
         }
     }
 
-    private static StringBuilder table(List<Rival> rivals) {
+    private StringBuilder table(List<Rival> rivals) {
         var text = new StringBuilder("A cell has operations a second, and in parentheses the CPU time of all nodes for"
                 + " one, in microseconds. A ratio is the median of the rounds' ratios; above 1, " + rivals.get(0).name
                 + " is faster.\n\n");
         var titles = new ArrayList<>(List.of("load", "partitions", rivals.get(0).name));
         rivals.stream().skip(1).forEach(rival -> titles.addAll(List.of(rival.name, "ratio")));
         Report.header(text, titles);
-        for (Row row : ROWS) {
+        for (Row row : rows()) {
             var cells = new ArrayList<>(List.of(row.load.label, "" + row.partitions, cell(rivals.get(0), row)));
             for (Rival rival : rivals.subList(1, rivals.size())) {
                 var ratio = Optional.of(rival)

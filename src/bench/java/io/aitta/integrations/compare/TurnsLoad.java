@@ -16,6 +16,10 @@ enum TurnsLoad {
     UNARY_WRITES(Scenario.UNARY_WRITES),
     BATCHED_WRITES(Scenario.BATCHED_WRITES),
     UNARY_READS(Scenario.UNARY_READS),
+    SERIAL_READS("reads, one unary call at a time", Scenario.UNARY_READS),
+    SERIAL_GET("GET, one connection", Scenario.GET),
+    GET(Scenario.GET),
+    PIPELINED_GET(Scenario.PIPELINED_GET),
     LARGE_WRITES("writes of 100 KB, one at a time", Scenario.SERIAL_WRITES),
     SERIAL_TRANSFERS("transfers, one at a time", Scenario.SERIAL_WRITES),
     TRANSFERS("transfers, 64 in flight", Scenario.WRITES),
@@ -48,7 +52,7 @@ enum TurnsLoad {
         return new BenchPlan(
                 scenario.workload,
                 Distribution.UNIFORM,
-                scenario.clients,
+                this == SERIAL_READS || this == SERIAL_GET ? 1 : scenario.clients,
                 scenario.batch,
                 scenario.batch > 1 && store instanceof PlainStore,
                 KEYS,
@@ -70,13 +74,13 @@ enum TurnsLoad {
         };
     }
 
-    /** Empty for the lock, which in etcd is a recipe of each client library. */
+    /** Empty for the lock, which in etcd is a recipe of each client library, and for the Redis port. */
     Optional<BenchStore> onEtcd(EtcdStore etcd) {
         return switch (this) {
             case LARGE_WRITES -> Optional.of(largeWrites(etcd));
             case SERIAL_TRANSFERS, TRANSFERS ->
                 Optional.of(new RequestLoad(() -> etcd.transfer(Accounts.payer(), Accounts.payee())));
-            case LOCK -> Optional.empty();
+            case LOCK, SERIAL_GET, GET, PIPELINED_GET -> Optional.empty();
             default -> Optional.of(etcd);
         };
     }

@@ -290,6 +290,7 @@ class KeysOverHttpTest {
     void aReadCanChooseItsConsistency() {
         table.set("level", "v").await();
         http.get("level?consistency=strong").assertStatus(200);
+        http.get("level?consistency=lease").assertStatus(200);
         http.get("level?consistency=eventual&max_staleness_millis=500").assertStatus(200);
         http.get("level?consistency=strong&max_staleness_millis=500").assertError(400, "BAD_CONSISTENCY");
     }

@@ -93,6 +93,7 @@ class ReadFreshnessTest {
     void positionsMatterToSessionReadsOnly() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 1)).build();
         assertThat(level(ReadConsistency.READ_CONSISTENCY_STRONG, 0, header)).isEqualTo(ReadLevel.STRONG);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_LEASE, 0, header)).isEqualTo(ReadLevel.LEASE);
         assertThat(level(ReadConsistency.READ_CONSISTENCY_EVENTUAL, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
     }
 

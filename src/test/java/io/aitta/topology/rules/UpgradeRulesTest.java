@@ -9,11 +9,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.Release;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.BootstrapCluster;
 import io.aitta.topology.TopologyCommand.RegisterNode;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -42,6 +45,17 @@ class UpgradeRulesTest {
                 new BootstrapCluster("c", nodes, List.of(id("n1")), 1, CreateTableRequest.getDefaultInstance(), 1);
         var first = (Decision.Changed) TopologyState.decide(Topology.EMPTY, bootstrap);
         assertThat(first.next().clusterVersion()).isEqualTo(6);
+    }
+
+    @Test
+    void aTableChoosesLeaseReadsOnlyAtClusterVersion8() {
+        var options = TableOptions.newBuilder().setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_LEASE);
+        var alter = TopologyDriver.byAdmin(AdminRequests.alterTable("default", options.build()), Set.of());
+        var before = cluster.topology().toBuilder().setClusterVersion(7).build();
+
+        assertThat(((Decision.Rejected) TopologyState.decide(before, alter)).rejection().message())
+                .contains("needs cluster version 8");
+        assertThat(TopologyState.decide(cluster.topology(), alter)).isInstanceOf(Decision.Changed.class);
     }
 
     @Test

@@ -91,6 +91,7 @@ class RequestTransportTest {
         arrives(new Replica.Write(1, STAMP, false, -5, 9, null, 3, List.of(A, B), List.of(-1, 6), List.of(7L, 90L)));
         for (var level : List.of(
                 ReadLevel.STRONG,
+                ReadLevel.LEASE,
                 ReadLevel.EVENTUAL,
                 new ReadLevel.Eventual(250),
                 new ReadLevel.Session(0),

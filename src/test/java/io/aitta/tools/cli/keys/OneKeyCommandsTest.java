@@ -200,6 +200,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         proxied.run("get", "a").prints("1\n");
         proxied.run("get", "a", "--consistency", "default").prints("1\n");
         proxied.run("get", "a", "--consistency", "strong").prints("1\n");
+        proxied.run("get", "a", "--consistency", "lease").prints("1\n");
         proxied.run("get", "a", "--consistency", "session").prints("1\n");
         proxied.run("get", "a", "--consistency", "eventual").prints("1\n");
         proxied.run("get", "a", "--consistency", "eventual", "--max-staleness", "2s")
@@ -208,6 +209,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
                 .extracting(GetRequest::getConsistency)
                 .endsWith(
                         ReadConsistency.READ_CONSISTENCY_STRONG,
+                        ReadConsistency.READ_CONSISTENCY_LEASE,
                         ReadConsistency.READ_CONSISTENCY_SESSION,
                         ReadConsistency.READ_CONSISTENCY_EVENTUAL,
                         ReadConsistency.READ_CONSISTENCY_EVENTUAL);
@@ -296,6 +298,8 @@ class OneKeyCommandsTest extends SingleNodeFixture {
                         .out())
                 .startsWith("{\"epoch\":\"" + epoch() + "\",\"table\":{\"name\":\"t\"")
                 .contains("\"default_read_consistency\":\"READ_CONSISTENCY_SESSION\"");
+        shell.run("table", "alter", "t", "--default-consistency", "lease").prints("table t altered, epoch " + epoch() + "\n");
+        assertThat(shell.run("table", "describe", "t").out()).contains("never  lease");
         shell.run("table", "alter", "t", "--redis-mode", "cluster").prints("table t altered, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "describe", "t").out()).contains("t has the Redis mode cluster");
         shell.run("table", "alter", "nosuch", "--default-ttl", "1s").fails(1, "(TABLE_NOT_FOUND)\n");

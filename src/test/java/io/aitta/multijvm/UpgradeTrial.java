@@ -278,19 +278,18 @@ public final class UpgradeTrial {
 
     private void finalizeUpgrade() {
         String prefixGrant = "read-write:" + SCRATCH_TABLE + "/own:";
-        for (String line :
-                List.of("user create watcher monitor", "-t sharded snapshot take", "-t sharded lease grant 1m")) {
-            var tooEarly = shell().runLine(line);
-            log.say("aitta %s: %s", line, tooEarly.err().strip());
-            assertThat(tooEarly.status())
-                    .as("the exit code of 'aitta %s' before the finalization", line)
-                    .isNotZero();
-            assertThat(tooEarly.err()).contains("not finalized", "aitta upgrade status");
-        }
+        String line = "table alter " + SCRATCH_TABLE + " --default-consistency lease";
+        var tooEarly = shell().runLine(line);
+        log.say("aitta %s: %s", line, tooEarly.err().strip());
+        assertThat(tooEarly.status())
+                .as("the exit code of 'aitta %s' before the finalization", line)
+                .isNotZero();
+        assertThat(tooEarly.err()).contains("not finalized", "aitta upgrade status");
 
         log.say("%s", aitta(current, "upgrade", "finalize", "--yes").strip());
         clusterVersion = Release.CURRENT.maxVersion();
         cluster.nodes().forEach(node -> awaitRelease(node, current));
+        aitta(current, line.split(" ", -1));
         createUser(current, "watcher", "monitor");
         String prefixed = createUser(current, "prefixed", prefixGrant);
         String newWriter = createUser(current, "new-writer", "read-write:" + SCRATCH_TABLE);

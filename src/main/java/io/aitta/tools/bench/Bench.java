@@ -127,7 +127,7 @@ public final class Bench {
         follow(Phase.WARM_UP, warmUp, begin, measured);
         follow(Phase.RUN, stats, measured, end);
         long over = Math.min(end, System.nanoTime());
-        long inTime = stats.succeeded();
+        long inTime = span.served();
         span.stop(over);
         awaitAll(loops);
         double length = Math.max(0, over - measured) / 1e9;

@@ -39,6 +39,10 @@ final class BenchLoop {
     void next() {
         do {
             long now = System.nanoTime();
+            if (plan.rate() > 0 && !span.isWarmUp(now)) {
+                // Drops the backlog of the warm-up, which would use up the measured time.
+                batches = Math.max(batches, dueBefore(span.measured()));
+            }
             long due = plan.rate() == 0 ? now : due(batches);
             if (span.isOver(now) || span.isOver(due)) {
                 ended.countDown();
@@ -66,16 +70,15 @@ final class BenchLoop {
         return span.begin() + (long) (position * plan.batch() / plan.rate() * 1e9);
     }
 
+    /** Returns the number of batches that are due before a time; 0 without a rate. */
+    private long dueBefore(long time) {
+        double position = (time - span.begin()) * plan.rate() / 1e9 / plan.batch();
+        return (long) Math.ceil((position - client) / plan.clients());
+    }
+
     /** Returns the number of operations that were due after the warm-up and before {@code now} but have not started. */
     long behind(long now) {
-        if (plan.rate() == 0) {
-            return 0;
-        }
-        long late = 0;
-        for (long batch = batches; due(batch) - now < 0; batch++) {
-            late += span.isWarmUp(due(batch)) ? 0 : plan.batch();
-        }
-        return late;
+        return Math.max(0, dueBefore(now) - Math.max(batches, dueBefore(span.measured()))) * plan.batch();
     }
 
     int inFlight() {

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param seconds the measured time; shorter than planned if the run was stopped
  * @param operations the number of successful operations that were due in the measured time
- * @param perSecond successful operations per second, not counting those that completed after the end
+ * @param perSecond the operations that succeeded in the measured time, per second
  * @param latencies the latencies of successful operations, by kind
  * @param errors the number of errors by operation and reason, such as {@code read NO_QUORUM}
  * @param missing reads of keys that did not exist

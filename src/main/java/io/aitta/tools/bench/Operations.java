@@ -183,7 +183,9 @@ final class Operations {
     private void count(Kind kind, long due, @Nullable String error) {
         LatencyStats stats = span.statsAt(due);
         if (error == null) {
-            stats.done(kind, System.nanoTime() - due);
+            long now = System.nanoTime();
+            stats.done(kind, now - due);
+            span.succeededAt(now);
         } else {
             stats.failed(kind, error);
         }

@@ -143,6 +143,15 @@ class BenchTest {
     }
 
     @Test
+    void aRunThatFallsBehindItsTargetReportsWhatTheStoreServes() throws Exception {
+        // The store would need days for the operations that are due in the warm-up.
+        var report = run(plan(Workload.READ, 1, 1, 1e9, Duration.ofSeconds(1), false, KEYS, BRIEF));
+        assertThat(report.operations()).isPositive();
+        assertThat(report.perSecond() * report.seconds()).isCloseTo(report.operations(), within(2.0));
+        assertThat((double) (report.operations() + report.behind())).isCloseTo(1e9, within(2.0));
+    }
+
+    @Test
     void errorsAreCountedByKindAndReasonAndTheRunContinues() throws Exception {
         store.failEvery(10);
         var report = run(plan(Workload.A, 2, 4, 0, BRIEF));
@@ -200,6 +209,13 @@ class BenchTest {
                 Duration.ofMillis(100)));
         assertThat(report.timedOut()).isEqualTo(3);
         assertThat(report.operations()).isZero();
+    }
+
+    @Test
+    void theRateCountsTheResponsesThatArriveInTheMeasuredTime() {
+        var span = new RunInterval(0, 10, 20, new LatencyStats(), new LatencyStats());
+        List.of(9, 10, 19, 20).forEach(span::succeededAt);
+        assertThat(span.served()).isEqualTo(2);
     }
 
     @Test

@@ -3,6 +3,8 @@ package io.aitta.redis.json;
 import com.fasterxml.jackson.core.io.NumberInput;
 import java.math.BigDecimal;
 import java.math.BigInteger;
+import java.math.MathContext;
+import java.math.RoundingMode;
 
 /**
  * The canonical text of numbers. As in Redis, an integer from -2^63 to 2^64 - 1 is exact, and any other number is a
@@ -30,7 +32,13 @@ public final class JsonNumbers {
         int exponent = Math.max(text.indexOf('e'), text.indexOf('E'));
         var digits = new BigDecimal(exponent < 0 ? text : text.substring(0, exponent)).stripTrailingZeros();
         double number = parse(text);
-        return Double.isFinite(number) && (number != 0 || digits.signum() == 0) && digits.precision() <= DOUBLE_DIGITS;
+        if (!Double.isFinite(number) || number == 0) {
+            return digits.signum() == 0;
+        }
+        // A program that prints a double with a fixed number of decimals, as in GeoJSON, may show more of its digits.
+        var shown = new MathContext(digits.precision(), RoundingMode.HALF_EVEN);
+        return digits.precision() <= DOUBLE_DIGITS
+                || new BigDecimal(number).round(shown).compareTo(new BigDecimal(text)) == 0;
     }
 
     /** @param text a valid JSON number */

@@ -22,11 +22,12 @@ import java.util.regex.Pattern;
  *
  * @param line the number of its line, from 1
  * @param offset the number of characters before that line
- * @param isSpaced whether a space follows each separator, and is therefore no part of a cell
+ * @param quotes whether quotation marks enclose cells. Otherwise they are text
+ * @param isSpaced whether a space follows each separator
  * @param hasTitle whether there is text above the header
  */
-record CsvHeader(int line, int offset, char separator, boolean isSpaced, boolean hasTitle) {
-    private static final List<Character> SEPARATORS = List.of(',', ';', '\t', '|');
+record CsvHeader(
+        int line, int offset, List<String> cells, char separator, boolean quotes, boolean isSpaced, boolean hasTitle) {
     private static final int SEARCHED_LINES = 50;
     private static final Pattern LINE = Pattern.compile("([^\r\n]*)(?:\r\n|\r|\n|\\z)");
 
@@ -37,42 +38,54 @@ record CsvHeader(int line, int offset, char separator, boolean isSpaced, boolean
      * @param start the beginning of the file
      * @throws IOException if there is no header, or a line above it may be data
      */
-    static CsvHeader find(String start, ReadOptions options) throws IOException {
-        boolean isGiven = options.headerLine() > 0;
+    static CsvHeader find(String start, CsvDialect dialect, ReadOptions options) throws IOException {
+        boolean isGiven = dialect.headerLine() > 0;
         var lines = LINE.matcher(start);
         var offsetsAbove = new ArrayList<Integer>();
         List<String> widest = List.of();
-        for (int line = 1; line <= (isGiven ? options.headerLine() : SEARCHED_LINES) && lines.find(); line++) {
-            if (line < options.headerLine()) {
+        for (int line = 1; line <= (isGiven ? dialect.headerLine() : SEARCHED_LINES) && lines.find(); line++) {
+            if (line < dialect.headerLine()) {
                 continue;
             }
-            for (char separator : SEPARATORS) {
-                var cells = cellsAt(start, lines.start(), separator);
+            String rest = start.substring(lines.start());
+            // A header with one column has the first separator.
+            for (char separator : (dialect.isTsv() ? "\t,;|" : ",;\t|").toCharArray()) {
+                var plain = firstRow(rest, separator, false, false);
+                boolean quotes = dialect.quotes() == null ? showsQuoting(plain, separator) : dialect.quotes();
+                var cells = firstRow(rest, separator, quotes, true);
                 if (options.requiredColumns().stream()
                         .allMatch(column -> cells.stream().anyMatch(cell -> FieldNames.areAlike(column, cell)))) {
-                    int spaces = lines.group(1).split(Pattern.quote(separator + " "), -1).length - 1;
-                    boolean isSpaced = spaces > 0 && spaces >= filled(cells) - 1;
+                    var untrimmed = firstRow(rest, separator, quotes, false);
+                    boolean isSpaced = filled(cells) > 1
+                            && untrimmed.stream().skip(1).allMatch(cell -> cell.isEmpty() || cell.startsWith(" "));
                     boolean hasTitle = false;
                     for (int offset : offsetsAbove) {
-                        hasTitle |= isTitle(cellsAt(start, offset, separator), cells, line);
+                        hasTitle |= isTitle(firstRow(start.substring(offset), separator, quotes, true), cells, line);
                     }
-                    return new CsvHeader(line, lines.start(), separator, isSpaced, hasTitle);
+                    return new CsvHeader(line, lines.start(), cells, separator, quotes, isSpaced, hasTitle);
                 }
                 widest = filled(cells) > filled(widest) ? cells : widest;
             }
             offsetsAbove.add(lines.start());
         }
         throw new IOException("there is no header with " + FieldNames.list(options.requiredColumns())
-                + (isGiven ? " in line " + options.headerLine() : " in the first " + SEARCHED_LINES + " lines")
+                + (isGiven ? " in line " + dialect.headerLine() : " in the first " + SEARCHED_LINES + " lines")
                 + ", but a line with " + FieldNames.list(widest)
                 + (options.records() == null
                         ? ". Add a header, or name the key's column with --key to store whole records"
                         : ". Add a header, or correct --key"));
     }
 
-    /** @throws IOException if the cells fit the header's columns, as in a file that has been sorted with its header */
+    /** Files with commas or semicolons follow RFC 4180. Those with tabs or bars often have no quoting at all. */
+    private static boolean showsQuoting(List<String> header, char separator) {
+        return separator == ','
+                || separator == ';'
+                || header.stream().anyMatch(cell -> cell.strip().startsWith("\""));
+    }
+
+    /** @throws IOException if the cells may be a record, as in a file that has been sorted with its header */
     private static boolean isTitle(List<String> cells, List<String> header, int headerLine) throws IOException {
-        if (cells.size() == header.size() && filled(cells) > 1) {
+        if (filled(cells) >= Math.min(2, filled(header))) {
             throw new IOException("above the header, the line that begins with " + quoted(cells.get(0))
                     + " may be data. Move the header to the top, or leave out what is above it with --header-line "
                     + headerLine);
@@ -88,25 +101,26 @@ record CsvHeader(int line, int offset, char separator, boolean isSpaced, boolean
         return CharMatcher.whitespace().matchesAllOf(cell);
     }
 
-    private static List<String> cellsAt(String text, int offset, char separator) throws IOException {
-        String rest = text.substring(offset);
+    private static List<String> firstRow(String text, char separator, boolean quotes, boolean trims)
+            throws IOException {
         var cells = new ArrayList<String>();
-        try (var csv = parserOf(new StringReader(rest), separator, true)) {
+        try (var csv = parserOf(new StringReader(text), separator, quotes, trims)) {
             csv.nextToken();
             while (csv.nextToken() == JsonToken.VALUE_STRING) {
                 cells.add(csv.getText());
             }
             return Collections.unmodifiableList(cells);
         } catch (JsonProcessingException titleOrOtherSeparator) {
-            return rest.lines().limit(1).toList();
+            return text.lines().limit(1).toList();
         }
     }
 
     /** Returns a parser that is before the first row. */
-    static CsvParser parserOf(Reader text, char separator, boolean trims) throws IOException {
+    static CsvParser parserOf(Reader text, char separator, boolean quotes, boolean trims) throws IOException {
         CsvParser csv = (trims ? TRIMMING : RowFormat.CSV_FACTORY).createParser(text);
         csv.enable(CsvParser.Feature.WRAP_AS_ARRAY);
-        csv.setSchema(CsvSchema.emptySchema().withColumnSeparator(separator));
+        var schema = CsvSchema.emptySchema().withColumnSeparator(separator);
+        csv.setSchema(quotes ? schema : schema.withoutQuoteChar());
         csv.nextToken();
         return csv;
     }

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The {@linkplain RowFormat#rowEnd end of the last row} is held back until the export is complete. So an import
  * rejects the output of an export that has failed or was killed, also in a pipe, or in a copy without the checkpoint.
- * An empty output is a complete export, so one that ends before its first row leaves a {@linkplain RowFormat#firstByte first byte}.
+ * Release 0.7.0 imports an empty output as complete, so an export that ends before its first row leaves a {@linkplain RowFormat#firstByte first byte}.
  * Not thread-safe.
  */
 public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {

@@ -5,6 +5,7 @@ import io.aitta.common.OutsideText;
 import java.util.Collection;
 import java.util.Locale;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** The names of CSV columns and JSON fields, which people spell in several ways. */
 final class FieldNames {
@@ -22,6 +23,15 @@ final class FieldNames {
 
     static boolean areAlike(String one, String other) {
         return normalize(one).equals(normalize(other));
+    }
+
+    /** Returns the name that is spelled as the wanted one, or else the only one that is alike; null if there is none. */
+    static @Nullable String find(String wanted, Collection<String> names) {
+        if (names.contains(wanted)) {
+            return wanted;
+        }
+        var alike = names.stream().filter(name -> areAlike(wanted, name)).toList();
+        return alike.size() == 1 ? alike.getFirst() : null;
     }
 
     /** Formats names for a message. */

@@ -88,7 +88,8 @@ public record FileRows(
                             + ". Save the file as UTF-8, or name its encoding with --charset, such as "
                             + "windows-1252 for Excel's CSV in Western Europe and America, or UTF-16 for its Unicode Text"
                     : e.getMessage();
-            throw new IOException((reader == null ? "" : "after line " + reader.line() + ": ") + problem, e);
+            boolean hasLine = e instanceof RecordReader.LineException;
+            throw new IOException((reader == null || hasLine ? "" : "after line " + reader.line() + ": ") + problem, e);
         }
     }
 

@@ -3,20 +3,25 @@ package io.aitta.tools.transfer;
 import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.common.OutsideText.quoted;
 
-import io.aitta.tools.transfer.RecordReader.Field;
+import com.google.protobuf.ByteString;
+import io.aitta.tools.transfer.Field.Kind;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the key of a record from its fields, as in <code>user:{id}</code>. A doubled brace stands for itself, as a hash tag needs it.
- * A template without braces is the name of a field.
+ * A template without braces is one field.
  *
  * @param literals the text before each field, and after the last one
+ * @param fields each a {@link FieldPath}, or {@link #NAME}
  */
 public record KeyTemplate(List<String> literals, List<String> fields) {
+    /** Stands for the {@linkplain RecordReader#name name} of a record that has no such field. */
+    private static final String NAME = "#";
+
     private static final Pattern PART = Pattern.compile("\\{([^{}]+)}|(\\{\\{|}})|[^{}]+");
 
     /** What pandas and Excel make of a whole number: 7.0 or 1.23457E+11. But 7.0 may also be a version. */
@@ -50,35 +55,38 @@ public record KeyTemplate(List<String> literals, List<String> fields) {
         return new KeyTemplate(List.copyOf(literals), List.copyOf(fields));
     }
 
-    /** @throws Row.InvalidRowException if the record lacks a part of the key */
-    String keyOf(Map<String, Field> record, Consumer<String> notices) {
-        var key = new StringBuilder(literals.get(0));
+    /**
+     * @param name see {@link RecordReader#name}
+     * @throws Row.InvalidRowException if the record lacks a part of the key
+     */
+    ByteString keyOf(Field record, @Nullable String name, Consumer<String> notices) {
+        var key = Row.utf8("key", literals.get(0));
         for (int i = 0; i < fields.size(); i++) {
-            String text = textOf(fields.get(i), record);
-            if (RESPELLED.matcher(text).matches()) {
+            Field part = partOf(fields.get(i), record, name);
+            if (RESPELLED.matcher(part.text()).matches()) {
                 notices.accept("the field " + quoted(fields.get(i))
                         + " goes into the key as it is written, here with a point or an "
                         + "exponent. If it is a whole number, save it as one");
             }
-            key.append(text).append(literals.get(i + 1));
+            key = key.concat(part.bytes("key")).concat(Row.utf8("key", literals.get(i + 1)));
         }
-        return key.toString();
+        if (key.isEmpty()) {
+            throw new Row.InvalidRowException("the key is empty; give --key a prefix, as in 'item:{#}'");
+        }
+        return key;
     }
 
-    private static String textOf(String name, Map<String, Field> record) {
-        var matches = record.containsKey(name)
-                ? List.of(name)
-                : record.keySet().stream()
-                        .filter(other -> FieldNames.areAlike(name, other))
-                        .toList();
-        Field field = matches.size() == 1 ? record.get(matches.get(0)) : null;
-        if (field == null) {
-            throw new Row.InvalidRowException("--key needs the field " + quoted(name) + ", but the record has "
-                    + FieldNames.list(record.keySet()));
+    private static Field partOf(String path, Field record, @Nullable String name) {
+        Field field = record.at(path);
+        if (field == null && name != null && path.equals(NAME)) {
+            return new Field(Kind.STRING, name);
+        } else if (field == null) {
+            throw new Row.MissingFieldException("--key needs the field " + quoted(path) + ", but the record has "
+                    + FieldNames.list(record.members().keySet()));
         } else if (!field.isScalar() || field.text().isBlank()) {
             throw new Row.InvalidRowException(
-                    "the key needs a text or a number in " + quoted(name) + ", not " + quoted(field.text()));
+                    "the key needs a text or a number in " + quoted(path) + ", not " + quoted(field.text()));
         }
-        return field.text();
+        return field;
     }
 }

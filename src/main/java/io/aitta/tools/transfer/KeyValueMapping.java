@@ -2,14 +2,12 @@ package io.aitta.tools.transfer;
 
 import static io.aitta.common.OutsideText.quoted;
 
-import io.aitta.tools.transfer.RecordReader.Field;
-import io.aitta.tools.transfer.RecordReader.Kind;
+import io.aitta.tools.transfer.Field.Kind;
 import io.aitta.tools.transfer.Row.InvalidRowException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /** Turns records with the fields of {@link RowFormat}, of which key and value are required, into rows. Not thread-safe. */
@@ -21,27 +19,36 @@ final class KeyValueMapping {
     private final RowNumbers numbers = new RowNumbers();
 
     /** @throws InvalidRowException if a field is invalid */
-    Row rowOf(Map<String, Field> fields, Predicate<String> isIgnored, Consumer<String> notices) {
+    Row rowOf(Field record, Consumer<String> notices) {
+        if (record.kind() != Kind.OBJECT) {
+            throw new Row.MissingFieldException("not a JSON object, so it needs --key");
+        }
+        var fields = record.members();
         var texts = new HashMap<String, String>();
         var names = new HashMap<String, String>();
         fields.forEach((name, field) -> {
             String column = RowFormat.COLUMNS.contains(name) ? name : FieldNames.normalize(name);
-            if (field.kind() != Kind.NULL
-                    && !isIgnored.test(name)
-                    && (column.equals(name) || !texts.containsKey(column))) {
+            if (field.kind() != Kind.NULL && (column.equals(name) || !texts.containsKey(column))) {
                 texts.put(column, field.text());
                 names.put(column, name);
             }
         });
         boolean isExported = numbers.add(texts::get);
         for (String column : new String[] {RowFormat.KEY, RowFormat.VALUE}) {
-            if (!texts.containsKey(column)) {
+            Field field = fields.get(names.getOrDefault(column, column));
+            if (field == null || field.kind() == Kind.NULL) {
                 throw missing(column, fields);
+            } else if (field.kind() == Kind.BASE64) {
+                declareBase64(column.equals(RowFormat.KEY) ? RowFormat.KEY_ENCODING : RowFormat.ENCODING, texts);
             }
+        }
+        if (!isExported && names.containsKey(RowFormat.ENCODING) && mayHaveEncodedKey(texts)) {
+            notices.accept(
+                    "the field encoding is only about the value. If the keys are in base64 too, pass --base64 key");
         }
         var row = Row.of(texts::get);
         fields.forEach((name, field) -> {
-            if (field.kind() == Kind.NULL || field.text().isEmpty() || isIgnored.test(name)) {
+            if (field.kind() == Kind.NULL || field.text().isEmpty()) {
                 return;
             }
             String column = RowFormat.COLUMNS.contains(name) ? name : FieldNames.normalize(name);
@@ -62,12 +69,25 @@ final class KeyValueMapping {
         return row;
     }
 
+    private static boolean mayHaveEncodedKey(Map<String, String> texts) {
+        return Row.BASE64.equalsIgnoreCase(texts.get(RowFormat.ENCODING))
+                && !texts.containsKey(RowFormat.KEY_ENCODING)
+                && Row.mayBeBase64(texts.getOrDefault(RowFormat.KEY, ""));
+    }
+
+    private static void declareBase64(String encoding, Map<String, String> texts) {
+        String declared = texts.put(encoding, Row.BASE64);
+        if (declared != null && !declared.isEmpty() && !declared.equalsIgnoreCase(Row.BASE64)) {
+            throw new InvalidRowException("--base64 contradicts the " + encoding + " " + quoted(declared)
+                    + ". Leave out the option, or pass --ignore " + encoding);
+        }
+    }
+
     private static InvalidRowException missing(String column, Map<String, Field> fields) {
-        return new InvalidRowException("there is no " + column
-                + (RowFormat.COLUMNS.containsAll(fields.keySet())
-                        ? ""
-                        : ", but " + FieldNames.list(fields.keySet())
-                                + ". To store whole records, name their key with --key"));
+        return RowFormat.COLUMNS.containsAll(fields.keySet())
+                ? new InvalidRowException("there is no " + column)
+                : new Row.MissingFieldException("there is no " + column + ", but " + FieldNames.list(fields.keySet())
+                        + ". To store whole records, name their key with --key");
     }
 
     private static boolean isUsed(String column, Field field, Row row, boolean isExported) {
@@ -88,7 +108,7 @@ final class KeyValueMapping {
                     "the field " + column + " is a text or a number, not " + quoted(field.text()));
         } else if (row.isString()) {
             throw new InvalidRowException("the value is not a text. Give a collection its type, "
-                    + "or pass --key key to store whole records");
+                    + "or pass --key key --value value to store it as a JSON document");
         }
     }
 

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.io.Reader;
 
 /**
- * Shows a parser one line of a text at a time, so that an error in a line does not affect the next. Unlike {@link
+ * Shows a parser one line of a text at a time, so that an error in a line need not affect the next. Unlike {@link
  * java.io.BufferedReader#readLine}, it holds no line in memory, and limits the size of a record. Not thread-safe.
  */
 final class LineReader extends Reader {
@@ -21,8 +21,13 @@ final class LineReader extends Reader {
     private int start;
     private int end;
     private long line = 1;
+    private long shownLine = 1;
+
+    /** The last character that was passed on or skipped. */
+    private char last;
+
     private boolean isWithinLine;
-    private boolean endsAtLineBreaks = true;
+    private boolean endsAtLineBreaks;
     private long recordCharacters;
 
     LineReader(Reader in) {
@@ -36,31 +41,38 @@ final class LineReader extends Reader {
      */
     boolean nextLine() throws IOException {
         while (isWithinLine && has(1) && !isLineBreak(buffer[start])) {
-            start++;
+            advance();
         }
         while (has(1) && (Character.isWhitespace(buffer[start]) || buffer[start] == ByteOrderMark.CHARACTER)) {
-            char character = buffer[start++];
-            if (character == '\n' || (character == '\r' && peek(0) != '\n')) {
-                line++;
-            }
+            advance();
         }
-        isWithinLine = true;
+        isWithinLine = false;
+        shownLine = line;
         return has(1);
     }
 
-    /** The number of the line to which {@link #nextLine} has moved, from 1. */
+    /** The number of the line, from 1, to which {@link #nextLine} has moved, or whose text the parser has got last. */
     long line() {
-        return line;
+        return shownLine;
     }
 
-    /** Returns a character that is still to be read; -1 if the text ends before it. */
-    int peek(int ahead) throws IOException {
-        return has(ahead + 1) ? buffer[start + ahead] : -1;
+    private void advance() {
+        char character = buffer[start++];
+        if (character == '\r' || (character == '\n' && last != '\r')) {
+            line++;
+        }
+        last = character;
     }
 
-    /** Makes the rest of the text a part of the current line. */
-    void joinLines() {
-        endsAtLineBreaks = false;
+    /** Returns the next characters without consuming them; fewer at the end of the text. */
+    String peek(int characters) throws IOException {
+        int count = has(characters) ? characters : end - start;
+        return new String(buffer, start, count);
+    }
+
+    /** From now on, the parser sees the end of the text at the end of each line. */
+    void splitLines() {
+        endsAtLineBreaks = true;
     }
 
     void beginRecord() {
@@ -85,20 +97,35 @@ final class LineReader extends Reader {
         return true;
     }
 
+    /** Passes on either text of one line, or one character of a line break. */
     @Override
     public int read(char[] into, int offset, int length) throws IOException {
-        int available = has(1) ? Math.min(length, end - start) : 0;
-        int count = 0;
-        while (count < available && !(endsAtLineBreaks && isLineBreak(buffer[start + count]))) {
-            count++;
+        if (length == 0) {
+            return 0;
+        } else if (!has(1) || endsAtLineBreaks && isLineBreak(buffer[start])) {
+            return -1;
         }
-        System.arraycopy(buffer, start, into, offset, count);
-        start += count;
+        isWithinLine = !isLineBreak(buffer[start]);
+        int count = 0;
+        if (isWithinLine) {
+            shownLine = line;
+            int available = Math.min(length, end - start);
+            while (count < available && !isLineBreak(buffer[start + count])) {
+                count++;
+            }
+            System.arraycopy(buffer, start, into, offset, count);
+            start += count;
+            last = buffer[start - 1];
+        } else {
+            advance();
+            into[offset + count++] = last;
+        }
         recordCharacters += count;
         if (recordCharacters > MAX_RECORD_CHARACTERS) {
-            throw new IOException("a record has more than " + MAX_RECORD_CHARACTERS + " characters");
+            throw new IOException("a record has more than " + MAX_RECORD_CHARACTERS
+                    + " characters. If it holds the records, name their array or object with --records");
         }
-        return count == 0 && length > 0 ? -1 : count;
+        return count;
     }
 
     /** A parser closes its input at the end of each line. The text stays open. */

@@ -6,22 +6,26 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How to read a text file, as far as the file does not show that.
+ * How to read a text file, as far as the file does not show that. Fields are named by a {@link FieldPath}.
  *
- * @param headerLine the line of the CSV header, from 1; 0 to search for it
- * @param trims whether to remove the spaces around unquoted CSV cells, even if the header has none
- * @param ignored the names of the fields to leave out
+ * @param csv null for JSON
+ * @param recordsPath the JSON array or object that has the records; null if they are at the top
+ * @param ignored the fields to leave out
+ * @param base64 the fields to decode; null if the user has not said which
  * @param records how to store ordinary records; null if the file has the fields key and value
+ * @param allowsEmpty whether an input without any text has no records. Otherwise it is an error
  */
 public record ReadOptions(
-        RowFormat format,
         Charset charset,
-        int headerLine,
-        boolean trims,
+        @Nullable CsvDialect csv,
+        @Nullable String recordsPath,
         List<String> ignored,
-        @Nullable RecordMapping records) {
+        @Nullable List<String> base64,
+        @Nullable RecordMapping records,
+        boolean allowsEmpty) {
     public static ReadOptions of(RowFormat format) {
-        return new ReadOptions(format, StandardCharsets.UTF_8, 0, false, List.of(), null);
+        var csv = format == RowFormat.JSONL ? null : CsvDialect.DEFAULT;
+        return new ReadOptions(StandardCharsets.UTF_8, csv, null, List.of(), null, null, false);
     }
 
     /** The columns by which a CSV header is recognized. */
@@ -29,9 +33,5 @@ public record ReadOptions(
         return records == null
                 ? List.of(RowFormat.KEY, RowFormat.VALUE)
                 : records.key().fields();
-    }
-
-    boolean ignores(String field) {
-        return !ignored.isEmpty() && ignored.stream().anyMatch(name -> FieldNames.areAlike(name, field));
     }
 }

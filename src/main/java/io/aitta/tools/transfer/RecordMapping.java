@@ -7,64 +7,64 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.redis.json.JsonNumbers;
-import io.aitta.tools.transfer.RecordReader.Field;
-import io.aitta.tools.transfer.RecordReader.Kind;
+import io.aitta.tools.transfer.Field.Kind;
 import java.io.IOException;
-import java.io.StringWriter;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
-/** Turns each record into one key. No field has a special meaning, and the cells of a CSV file stay text, so that 007 does not become 7. */
-public record RecordMapping(KeyTemplate key, Form form) {
+/**
+ * Turns each record into one key. No field has a special meaning, and the cells of a CSV file stay text, so that 007 does not become 7.
+ *
+ * @param value the {@link FieldPath} of what to store
+ * @param form null to store a text, a number, true or false as a string, and anything else as a document
+ */
+public record RecordMapping(
+        KeyTemplate key, String value, @Nullable Form form) {
+    public static final String WHOLE_RECORD = FieldPath.WHOLE;
+
     public enum Form {
         /** A JSON document. */
         JSON,
         HASH,
-        /** A string with the record's JSON. */
+        /** A string with a text, or else with JSON. */
         STRING
     }
 
-    /** @throws Row.InvalidRowException if the record has no key, or cannot be stored unchanged */
-    Row rowOf(Map<String, Field> fields, Predicate<String> isIgnored, Consumer<String> notices) throws IOException {
-        ByteString name = Row.utf8("key", key.keyOf(fields, notices));
-        fields.keySet().removeIf(isIgnored);
+    /** @throws Row.InvalidRowException if the record cannot be stored unchanged */
+    Row rowOf(ByteString name, Field record, Consumer<String> notices) throws IOException {
+        Field stored = record.at(value);
+        if (stored == null) {
+            throw new Row.InvalidRowException("--value needs the field " + quoted(value) + ", but the record has "
+                    + FieldNames.list(record.members().keySet()));
+        }
         var never = OptionalLong.empty();
-        return switch (form) {
-            case JSON -> new Row(name, ValueType.VALUE_TYPE_JSON, 0, List.of(Element.of(documentOf(fields))), never);
-            case HASH -> new Row(name, ValueType.VALUE_TYPE_HASH, 0, hashOf(fields, notices), never);
-            case STRING -> new Row(name, jsonOf(fields), never);
+        return switch (form != null ? form : stored.isScalar() ? Form.STRING : Form.JSON) {
+            case JSON -> new Row(name, ValueType.VALUE_TYPE_JSON, 0, List.of(Element.of(documentOf(stored))), never);
+            case HASH -> new Row(name, ValueType.VALUE_TYPE_HASH, 0, hashOf(stored, notices), never);
+            case STRING -> new Row(name, stored.bytes("value"), never);
         };
     }
 
-    private static List<Element> hashOf(Map<String, Field> fields, Consumer<String> notices) {
+    private static List<Element> hashOf(Field stored, Consumer<String> notices) {
         var elements = new ArrayList<Element>();
-        fields.forEach((name, field) -> {
+        stored.members().forEach((name, field) -> {
             if (field.kind() == Kind.NULL) {
                 notices.accept("a hash leaves out a field where it is null, as " + quoted(name) + " is null here");
             } else {
-                elements.add(new Element(List.of(Row.utf8("record", name), Row.utf8("record", field.text()))));
+                elements.add(new Element(List.of(Row.utf8("record", name), field.bytes("field " + quoted(name)))));
             }
         });
         if (elements.isEmpty()) {
-            throw new Row.InvalidRowException("no field is left for the hash");
+            throw new Row.InvalidRowException("a hash needs a field, but the record is " + quoted(stored.text()));
         }
         return elements;
     }
 
-    private static ByteString documentOf(Map<String, Field> fields) throws IOException {
-        for (Field field : fields.values()) {
-            if (field.kind() != Kind.STRING) {
-                checkNumbers(field.text());
-            }
-        }
-        return jsonOf(fields);
-    }
-
-    private static void checkNumbers(String text) throws IOException {
+    private static ByteString documentOf(Field stored) throws IOException {
+        String text = stored.json();
         try (var json = RowFormat.JSON_FACTORY.createParser(text)) {
             for (JsonToken token = json.nextToken(); token != null; token = json.nextToken()) {
                 if (token.isNumeric() && !JsonNumbers.fits(json.getText(), token == JsonToken.VALUE_NUMBER_INT)) {
@@ -73,22 +73,6 @@ public record RecordMapping(KeyTemplate key, Form form) {
                 }
             }
         }
-    }
-
-    private static ByteString jsonOf(Map<String, Field> fields) throws IOException {
-        var text = new StringWriter();
-        try (var json = RowFormat.JSON_FACTORY.createGenerator(text)) {
-            json.writeStartObject();
-            for (var field : fields.entrySet()) {
-                json.writeFieldName(field.getKey());
-                if (field.getValue().kind() == Kind.STRING) {
-                    json.writeString(field.getValue().text());
-                } else {
-                    json.writeRawValue(field.getValue().text());
-                }
-            }
-            json.writeEndObject();
-        }
-        return Row.utf8("record", text.toString());
+        return Row.utf8("record", text);
     }
 }

@@ -48,6 +48,8 @@ public record Row(
 
     private static final String OTHER_MEANING = ". If the field has another meaning, pass --ignore ";
 
+    private static final Pattern BASE64_TEXT = Pattern.compile("[A-Za-z0-9+/]*+={0,2}");
+
     /** A number of milliseconds, but not 60.000, which is 60 in some countries and 60000 in others. */
     private static final Pattern MILLIS = Pattern.compile("(?!\\+?\\d{1,3}\\.\\d{3}$).{1,40}");
 
@@ -204,8 +206,19 @@ public record Row(
             throw new InvalidRowException(
                     encodingName + " is utf-8 or base64, not " + quoted(encoding) + OTHER_MEANING + encodingName);
         }
+        return base64(name, text);
+    }
+
+    static boolean mayBeBase64(String text) {
+        return text.length() % 4 == 0 && BASE64_TEXT.matcher(text).matches();
+    }
+
+    /** Takes the standard and the URL alphabet, and line breaks as the program base64 writes them. */
+    static ByteString base64(String name, String text) {
         try {
-            return ByteString.copyFrom(Base64.getDecoder().decode(text));
+            String standard =
+                    text.replace('-', '+').replace('_', '/').replace("\r", "").replace("\n", "");
+            return ByteString.copyFrom(Base64.getDecoder().decode(standard));
         } catch (IllegalArgumentException e) {
             throw new InvalidRowException("the " + name + " is not base64: " + e.getMessage());
         }
@@ -242,10 +255,19 @@ public record Row(
     }
 
     /** A row in a file is invalid. */
-    static final class InvalidRowException extends RuntimeException {
+    static class InvalidRowException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         InvalidRowException(String what) {
+            super(what);
+        }
+    }
+
+    /** A record lacks its key or its value, so the user may have named the wrong field or the wrong records. */
+    static final class MissingFieldException extends InvalidRowException {
+        private static final long serialVersionUID = 1L;
+
+        MissingFieldException(String what) {
             super(what);
         }
     }

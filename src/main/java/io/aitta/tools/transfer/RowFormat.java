@@ -94,6 +94,9 @@ public enum RowFormat {
         }
     };
 
+    /** The export of an empty table. It differs from the output of a program that has failed, and still has no line and no JSON. */
+    static final String EMPTY_JSONL = " ";
+
     static final String KEY = "key";
     static final String KEY_ENCODING = "key_encoding";
     static final String VALUE = "value";
@@ -178,9 +181,9 @@ public enum RowFormat {
         return lastRowEnd.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** An export without rows. In CSV, it must differ from a file that was cut after its {@link #header}. */
+    /** An export without rows. It must differ from a file that was cut after its {@link #header}. */
     byte[] emptyFile() {
-        return (this == JSONL ? this : PLAIN_CSV).header();
+        return this == JSONL ? EMPTY_JSONL.getBytes(StandardCharsets.UTF_8) : PLAIN_CSV.header();
     }
 
     /** The first byte of every export with rows. Alone, it is a truncated file. */

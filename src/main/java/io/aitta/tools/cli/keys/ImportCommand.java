@@ -36,19 +36,25 @@ import picocli.CommandLine.Parameters;
                     + "--temp-dir, and appear all at once. That needs the role admin for the table.",
             "RDB files are checked before any table changes. Database 0 goes into --table, and database N into the "
                     + "table N, which is created. Give all files of a Redis Cluster to one command.",
-            "Without --key, a row needs a key and a value. Their encoding is utf-8 (the default) or base64. With "
+            "Without --key, a row needs a key and a value. The field encoding says whether the value is in utf-8 (the "
+                    + "default) or base64, and key_encoding says that of the key; so does --base64. With "
                     + "remaining_millis the key expires after that time, without it never. If the row also has "
                     + "expires_at_millis, as in an export, the key expires then. Keys that are not in "
                     + "the file stay as they are. A file of 'export' that lacks rows is an error.",
-            "CSV needs a header, which shows the separator: a comma, a semicolon, a tab (also in FILE.tsv) or a bar. "
-                    + "JSON is an object in each line, an array of objects, or indented objects.",
+            "CSV needs a header, which shows the separator: a comma, a semicolon, a tab or a bar. In FILE.tsv, or "
+                    + "with --format tsv, quotation marks are text. A row that can be read in two ways stops the "
+                    + "import, and the error names the option that decides.",
+            "JSON is an array of records, or records one after the other, as in JSON Lines. --records finds them "
+                    + "deeper in the file. Name a nested field as in address.zip or phones.0. The output of 'etcdctl "
+                    + "get -w json' needs no option, and that of 'consul kv export' needs --base64 value.",
             "FILE.import.progress records the progress, and --resume continues from there. It may write "
                     + "a few rows again, which does no harm. RDB files, and the rows for an empty table, are read again "
                     + "from their beginning.",
             "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types with their times "
                     + "to live. Database 0 goes into the table 'default', and database N into the table N, which is "
                     + "created. --table names another table for the URL's database, or else for database 0. The "
-                    + "password can also be in REDISCLI_AUTH. Writes to Redis during the import may be missed.",
+                    + "password can also be in REDISCLI_AUTH. Writes to Redis during the import may be missed, "
+                    + "so the exit code is 1 if there were any.",
             "--follow misses none. It attaches as a replica, loads a snapshot into empty tables, applies every "
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
                     + "the command with --finish, and start the writers on Aitta. Both need the role admin for the "
@@ -64,6 +70,8 @@ import picocli.CommandLine.Parameters;
             "  aitta import backup.jsonl",
             "  aitta -t users import users.csv --on-error skip",
             "  aitta import customers.csv --key 'customer:{id}' --as hash",
+            "  aitta import places.json --records features --key properties.id",
+            "  aitta import consul.json --base64 value",
             "  aitta import backup.jsonl --resume",
             "  gunzip < backup.csv.gz | aitta import - --format csv --if-absent",
             "  aitta import redis://10.0.0.5:6379",
@@ -140,6 +148,11 @@ final class ImportCommand extends CliCommand {
                             + "a replica without its primary. From a URL, only that server is read.")
     boolean partial;
 
+    @Option(
+            names = "--allow-writes",
+            description = "Exit with 0 even if clients have written to Redis during a copy without --follow.")
+    boolean allowsWrites;
+
     int worst = ExitStatus.DONE;
 
     @Override
@@ -155,6 +168,10 @@ final class ImportCommand extends CliCommand {
         if (partial && (follows() || detach || verify.isRequested())) {
             throw CommandException.badInput(
                     "--partial cannot be combined with --follow, --finish, --detach or --verify");
+        }
+        if (allowsWrites && (!transfer.isRedis() || follows() || detach || verify.isRequested())) {
+            throw CommandException.badInput(
+                    "--allow-writes needs a redis:// or rediss:// URL, and no --follow, --finish, --detach or --verify");
         }
         if (!moreFiles.isEmpty() && !transfer.isRdb()) {
             throw CommandException.badInput("only RDB files can be imported together");
@@ -246,6 +263,16 @@ final class ImportCommand extends CliCommand {
             warn(transfer.stoppedAfter(result.rows()) + (follows() ? ", and --finish ends the import" : ""));
             worst = Math.max(worst, result.failed() > 0 ? worst : ExitStatus.REJECTED_OR_UNAVAILABLE);
         }
+        return print(result, unit);
+    }
+
+    /** Reports an import that has read its whole source, but may still lack something. */
+    int reportIncomplete(ImportResult result, String unit) {
+        worst = Math.max(worst, result.failed() > 0 ? ExitStatus.BAD_INPUT : ExitStatus.INCOMPLETE);
+        return print(new ImportResult(result.rows(), result.written(), result.kept(), result.failed(), false), unit);
+    }
+
+    private int print(ImportResult result, String unit) {
         printResult(
                 "imported " + result.written() + " " + unit
                         + (result.kept() > 0 ? ", kept " + result.kept() : "")

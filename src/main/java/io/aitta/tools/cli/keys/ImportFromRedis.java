@@ -69,8 +69,7 @@ final class ImportFromRedis implements LiveImport.Target {
             if (command.detach) {
                 return detach();
             }
-            var result = command.follows() ? follow() : copy();
-            return command.report(result, command.follows() ? "keys and changes" : "keys");
+            return command.follows() ? command.report(follow(), "keys and changes") : copy();
         } catch (TransferFailure e) {
             throw CommandException.rejected(e.getMessage());
         } catch (IOException e) {
@@ -85,7 +84,7 @@ final class ImportFromRedis implements LiveImport.Target {
         }
     }
 
-    private ImportResult copy() throws IOException {
+    private int copy() throws IOException {
         try (var source = new RedisRows(address, command.temporary, command.partial)) {
             source.caveats().forEach(this::warn);
             var functions = source.unsupportedFunctions();
@@ -107,8 +106,16 @@ final class ImportFromRedis implements LiveImport.Target {
             boolean complete = command.runPump(pump, source, tables, sink);
             var totals = sink.corrected(pump.totals());
             command.progress.finish(totals.rows(), totals.bytes());
-            return new ImportResult(
+            var result = new ImportResult(
                     totals.rows(), totals.plus(functions.isPresent() ? Totals.FAILED : Totals.NONE), complete);
+            var missed = complete && !command.allowsWrites ? source.missedWrites() : Optional.<String>empty();
+            if (missed.isEmpty()) {
+                return command.report(result, "keys");
+            }
+            warn(missed.get() + ", so the import may have missed writes. --verify shows which keys differ. For an "
+                    + "exact copy, flush the tables, and import with --follow or after the writers have stopped. "
+                    + "--allow-writes accepts such a copy");
+            return command.reportIncomplete(result, "keys");
         }
     }
 

@@ -24,7 +24,7 @@ import java.nio.file.Path;
 /** The part of {@code import} that reads the rows of a JSON or CSV file. */
 record ImportFromRows(ImportCommand command) {
     int run(boolean resume) {
-        ReadOptions options = command.read.options(command.transfer.formatToRead());
+        ReadOptions options = command.read.options(command.transfer);
         try (InputStream in = open();
                 var repeated = new RepeatedKeys(command.temporary)) {
             // The rows of a collection share their key, and --if-absent counts the records that it leaves out.

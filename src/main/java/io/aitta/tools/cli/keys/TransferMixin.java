@@ -38,8 +38,9 @@ final class TransferMixin {
     @Option(
             names = "--format",
             paramLabel = "F",
-            description = "jsonl (a JSON object in each line), csv (RFC 4180, with a header line) or rdb. The default "
-                    + "follows from the name of the file: .jsonl, .ndjson, .json, .csv or .rdb.")
+            description =
+                    "jsonl (a JSON object in each line), csv (RFC 4180, with a header line) or rdb. An import also reads json and tsv. The default "
+                            + "follows from the name of the file: .jsonl, .ndjson, .json, .csv, .tsv or .rdb.")
     private @Nullable String format;
 
     @Option(names = "--resume", description = "Continue the same command after it was interrupted.")
@@ -125,9 +126,19 @@ final class TransferMixin {
         return "stopped after " + rows + " rows" + (isPipe() ? "" : "; --resume continues from here");
     }
 
-    /** An export writes only commas, but an import finds the separator. */
+    /** Only an import reads this format. */
+    boolean isTsv() {
+        return format == null ? file.toLowerCase(Locale.ROOT).endsWith(".tsv") : format.equalsIgnoreCase("tsv");
+    }
+
+    /** An export writes only commas and JSON Lines, but an import finds the separator, and reads any JSON. */
     RowFormat formatToRead() {
-        return format == null && file.toLowerCase(Locale.ROOT).endsWith(".tsv") ? RowFormat.CSV : format();
+        if (isTsv()) {
+            return RowFormat.CSV;
+        }
+        boolean isJson =
+                format == null ? file.toLowerCase(Locale.ROOT).endsWith(".geojson") : format.equalsIgnoreCase("json");
+        return isJson ? RowFormat.JSONL : format();
     }
 
     RowFormat format() {

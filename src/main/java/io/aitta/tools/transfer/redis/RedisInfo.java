@@ -22,8 +22,12 @@ record RedisInfo(Map<String, String> fields) {
     }
 
     static RedisInfo of(Queries redis, RedisAddress server) throws IOException {
+        return parse(redis.query(server, "INFO"));
+    }
+
+    static RedisInfo parse(String reply) {
         var fields = new HashMap<String, String>();
-        redis.query(server, "INFO").lines().forEach(line -> {
+        reply.lines().forEach(line -> {
             int colon = line.indexOf(':');
             if (colon > 0) {
                 fields.put(line.substring(0, colon), line.substring(colon + 1));

@@ -31,8 +31,8 @@ import redis.clients.jedis.exceptions.JedisException;
 public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseable {
     public record Key(int database, ByteString name) {}
 
-    /** Separates SCAN's cursor from the index of its server, if that is not the first. */
-    private static final String OF_SERVER = "@";
+    /** Separates the parts of a position: SCAN's cursor, the index of its server, and the {@link #marks}. */
+    private static final String SEPARATOR = "@";
 
     private final RedisAddress address;
     private final Path directory;
@@ -43,6 +43,9 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
 
     /** The slots of each shard; empty unless a whole Redis Cluster is read. */
     private final List<BitSet> slots = new ArrayList<>();
+
+    /** The mark of each server from when the import began, before any resume. */
+    private final List<WriteMark> marks = new ArrayList<>();
 
     private long totalKeys;
 
@@ -173,6 +176,16 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
     @Override
     public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
         try {
+            String[] position = new String(from.cursor(), StandardCharsets.UTF_8).split(SEPARATOR, -1);
+            marks.clear();
+            for (int server = 0; server < servers.size(); server++) {
+                if (from.cursor().length == 0) {
+                    marks.add(WriteMark.of(servers.get(server)));
+                } else {
+                    // The position of release 0.7.0 has no marks.
+                    marks.add(position.length > 2 ? WriteMark.parse(position[2 + server]) : WriteMark.UNKNOWN);
+                }
+            }
             var databases = new TreeSet<Integer>();
             totalKeys = 0;
             for (var redis : servers) {
@@ -180,7 +193,6 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
                 databases.addAll(sizes.keySet());
                 totalKeys += sizes.values().stream().mapToLong(Long::longValue).sum();
             }
-            String[] position = new String(from.cursor(), StandardCharsets.UTF_8).split(OF_SERVER);
             for (int database : databases.tailSet(from.database())) {
                 boolean isBegun = database == from.database() && from.cursor().length > 0;
                 int first = isBegun && position.length > 1 ? Integer.parseInt(position[1]) : 0;
@@ -218,8 +230,29 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
             int next = cursor.equals(RedisSource.START) ? server + 1 : server;
             pump.reached(
                     next == servers.size() ? database + 1 : database,
-                    ByteString.copyFromUtf8(next % servers.size() == 0 ? cursor : cursor + OF_SERVER + next));
+                    ByteString.copyFromUtf8(cursor
+                            + SEPARATOR
+                            + next % servers.size()
+                            + SEPARATOR
+                            + String.join(SEPARATOR, Lists.transform(marks, WriteMark::text))));
         } while (!cursor.equals(RedisSource.START));
+    }
+
+    /** After {@link #read}, says why the import may have missed writes; empty if no client has written since it began. */
+    public Optional<String> missedWrites() {
+        try {
+            for (int server = 0; server < servers.size(); server++) {
+                if (marks.get(server).equals(WriteMark.UNKNOWN)) {
+                    return Optional.of("it is unknown whether clients have written to " + address + " meanwhile");
+                } else if (!WriteMark.of(servers.get(server)).isUnchangedSince(marks.get(server))) {
+                    return Optional.of("clients have written to " + address + " meanwhile");
+                }
+            }
+            return Optional.empty();
+        } catch (JedisException e) {
+            return Optional.of(address + " cannot be asked whether clients have written meanwhile ("
+                    + failure(e).getMessage() + ")");
+        }
     }
 
     static IOException failure(JedisException e) {

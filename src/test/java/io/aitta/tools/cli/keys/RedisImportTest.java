@@ -92,8 +92,9 @@ class RedisImportTest extends SingleNodeFixture {
         assertThat(redis.content()).isEqualTo(original);
     }
 
-    @Test
-    void anImportThatFailsInTheMiddleOfAListIsResumed() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anImportThatFailsInTheMiddleOfAListIsResumed(boolean isWrittenMeanwhile) {
         redis.run("SET early 1");
         redis.run("SELECT 3");
         redis.fill();
@@ -111,8 +112,13 @@ class RedisImportTest extends SingleNodeFixture {
                     .fails(3, "--resume continues from here\n");
         }
         assertThat(copy.run("GETDEL early")).isEqualTo("1");
+        if (isWrittenMeanwhile) {
+            redis.run("SET passing 1");
+            redis.run("DEL passing");
+        }
 
-        shell.runLine(importOf("redis://127.0.0.1:" + port) + " --resume").prints("imported 16 keys\n");
+        shell.runLine(importOf("redis://127.0.0.1:" + port) + " --resume")
+                .prints(isWrittenMeanwhile ? 1 : 0, "imported 16 keys\n");
 
         assertThat(copy.content()).as("database 0 is not copied again").isEmpty();
         copy.run("SELECT 3");

@@ -62,9 +62,13 @@ class AtomicReadsTest extends SingleNodeFixture {
     }
 
     private Shell.Result runImport() {
+        return runImport(" --allow-writes");
+    }
+
+    private Shell.Result runImport(String options) {
         return new Shell(endpoints())
                 .runLine("import redis://127.0.0.1:" + proxy.port() + "/0 --as-writes --skip-indexes --progress-file "
-                        + directory.resolve("progress"));
+                        + directory.resolve("progress") + options);
     }
 
     /** Without DUMP, a small collection is read as a large one is. */
@@ -175,6 +179,25 @@ class AtomicReadsTest extends SingleNodeFixture {
         runImport().prints("imported 1 keys\n");
         forcePages();
         assertThat(runImport().err()).contains("key 'k'", "+@transaction");
+    }
+
+    /** A save resets Redis's count of changes. */
+    @ParameterizedTest
+    @CsvSource({
+        "SET late 1,1",
+        "SET late 1;SAVE,1",
+        "EVAL redis.call('flushdb') 0;SAVE,1",
+        "SWAPDB 0 1;SAVE,1",
+        "SAVE;GET k;PUBLISH news 1;EVAL return 0,0",
+        "DEL missing,0"
+    })
+    void aCopyIsIncompleteIfAClientHasWrittenMeanwhile(String commands, int status) {
+        redis.call("SET", "k", "1");
+        atSecond("PTTL", () -> List.of(commands.split(";")).forEach(command -> redis.call(command.split(" "))));
+        var result = runImport(" -o json");
+        assertThat(result.status()).as(result.err()).isEqualTo(status);
+        assertThat(result.out()).contains("\"complete\":" + (status == 0));
+        assertThat(result.err().contains("may have missed writes")).isEqualTo(status != 0);
     }
 
     @Test

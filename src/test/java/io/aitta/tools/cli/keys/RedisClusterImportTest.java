@@ -121,7 +121,9 @@ class RedisClusterImportTest extends SingleNodeFixture {
         var stopped = shell.runLine(importing("--as-writes --on-error stop"));
         assertThat(stopped.status()).as(stopped.err()).isEqualTo(2);
         second.call("DEL", "{a}" + "k".repeat(100_000));
-        shell.runLine(importing("--as-writes --resume")).prints("imported 2 keys\n");
+        var resumed = shell.runLine(importing("--as-writes --resume"));
+        resumed.prints(1, "imported 2 keys\n");
+        assertThat(resumed.err()).contains("may have missed writes");
         assertThat(ExactContent.of(table)).containsExactlyInAnyOrderEntriesOf(contentOfCluster());
 
         succeed(first, "CLUSTER SETSLOT 3300 MIGRATING " + idOf(second));

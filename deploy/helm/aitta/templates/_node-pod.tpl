@@ -28,6 +28,27 @@ spec:
     - {{ merge (deepCopy .) $defaults | toYaml | indent 6 | trim }}
     {{- end }}
   {{- end }}
+  initContainers:
+    - {{ include "aitta.container" . | replace "name: aitta\n" "name: bootstrap\n" | indent 6 | trim }}
+      # No other pod may join while the first one may bootstrap: it could then lose its volume, and serve a second cluster.
+      command:
+        - /bin/sh
+        - -c
+        - >-
+          case "$BOOTSTRAP" in
+          "") ;;
+          "$POD_NAME") exec aitta bootstrap /var/lib/aitta ;;
+          *) echo "add pods with 'helm upgrade --set replicas=N'" >&2; exit 1 ;;
+          esac
+      env:
+        - name: POD_NAME
+          valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        - name: BOOTSTRAP
+          valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-config, key: bootstrap, optional: true}}
+      resources: {{- toYaml .Values.resources | nindent 8 }}
+      volumeMounts:
+        - {name: data, mountPath: /var/lib/aitta}
+        - {name: tmp, mountPath: /tmp}
   containers:
     - {{ include "aitta.container" . | indent 6 | trim }}
       args:

@@ -1,6 +1,7 @@
 package io.aitta.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.api.admin.RunningBackups;
 import io.aitta.proto.record.v1.BackupProgress;
 import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.RecordBackupRequest;
@@ -9,6 +10,8 @@ import java.util.function.LongSupplier;
 /** How far the continuous backup has shipped the binlogs, as it has last reported to this node. Thread-safe. */
 final class BackupReports {
     private final LongSupplier nowMillis;
+
+    final RunningBackups running = new RunningBackups(System::nanoTime);
 
     @GuardedBy("this")
     private final BackupProgress.Builder progress = BackupProgress.newBuilder();
@@ -26,6 +29,6 @@ final class BackupReports {
     }
 
     synchronized BackupProgress progress() {
-        return progress.build();
+        return progress.clone().addAllRunning(running.list()).build();
     }
 }

@@ -6,6 +6,7 @@ import io.aitta.orchestrator.Inviter;
 import io.aitta.orchestrator.PortProbe;
 import io.aitta.orchestrator.RememberedAddresses;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.orchestrator.UserConfirmer;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.transport.PeerConnections;
@@ -43,7 +44,8 @@ record ClusterLink(
         TopologyPlacements placements,
         RememberedAddresses addresses,
         PortProbe probe,
-        IncomingCalls incomingCalls) {
+        IncomingCalls incomingCalls,
+        UserConfirmer users) {
     private static final String SOURCE_HOST = "pekko.remote.artery.advanced.tcp.outbound-client-hostname";
 
     static ClusterLink open(NodeBase base) {
@@ -90,8 +92,11 @@ record ClusterLink(
                 file.knownCluster(),
                 Rebuild.lastIn(directory.path()).map(Rebuild::terms).orElse(Map.of()));
         var entities = new ReplicaEntities(system, base.self(), monitor);
+        var users = new UserConfirmer(
+                view, base.security().maxUserStaleness(), base.resources().clock()::nanos);
+        base.opened(view.subscribe(users::onTopology));
         var link = new ClusterLink(
-                system, peers, monitor, entities, file, view, placements, addresses, probe, incomingCalls);
+                system, peers, monitor, entities, file, view, placements, addresses, probe, incomingCalls, users);
         link.listenForCalls();
         return link;
     }

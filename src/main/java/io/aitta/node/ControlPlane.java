@@ -1,5 +1,6 @@
 package io.aitta.node;
 
+import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.AittaDowningProvider;
@@ -119,6 +120,13 @@ final class ControlPlane {
         var settings = base.settings();
         var forcing = base.startupState().forcing();
         boolean waitsForOtherRegions = settings.section("aitta.node").flag("wait-for-other-regions");
+        var permit =
+                new BootstrapPermit(settings.node(), HostPort.of(settings.node().host(), link.port()));
+        base.opened(view.subscribeOnDisk(topology -> {
+            if (!topology.clusterId().isEmpty()) {
+                permit.useUp();
+            }
+        }));
         var listener = new JoinListener(
                 settings.node().host(),
                 lifecycle,
@@ -139,7 +147,8 @@ final class ControlPlane {
                                 link.probe(),
                                 link.incomingCalls(),
                                 forcing.isPresent(),
-                                waitsForOtherRegions),
+                                waitsForOtherRegions,
+                                permit::whyMissing),
                         link.file().knownCluster(),
                         view,
                         () -> isRemoved() || failover.hasAdopted(),
@@ -163,24 +172,24 @@ final class ControlPlane {
     }
 
     private OrchestratorClient startOrchestrator(Ports ports) {
-        return Orchestrator.start(
-                system,
-                base.sections().orchestrator(),
-                new Orchestrator.Node(
-                        ports.nodeInfo(base.settings(), base.directory()),
-                        link.file(),
-                        view,
-                        monitor,
-                        data.router(),
-                        new IndexSplitVeto(data.router()),
-                        data.agents(),
-                        known -> {
-                            link.placements().clusterChanged(known);
-                            rejoin.dropOrphanedBinlogsIfRegistered();
-                            data.review();
-                        },
-                        rejoin::onRejoining,
-                        rejoin::onRejected));
+        var node = new Orchestrator.Node(
+                ports.nodeInfo(base.settings(), base.directory()),
+                link.file(),
+                view,
+                monitor,
+                data.router(),
+                new IndexSplitVeto(data.router()),
+                data.agents(),
+                known -> {
+                    link.placements().clusterChanged(known);
+                    rejoin.dropOrphanedBinlogsIfRegistered();
+                    data.review();
+                },
+                rejoin::onRejoining,
+                rejoin::onRejected);
+        var client = Orchestrator.start(system, base.sections().orchestrator(), node);
+        Orchestrator.confirmUsers(system, base.sections().orchestrator(), node, link.users());
+        return client;
     }
 
     private void handleFaults(OrchestratorClient client) {

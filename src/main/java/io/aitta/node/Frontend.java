@@ -29,6 +29,7 @@ record Frontend(
             NodeBase base, ClusterLink link, DataPlane data, CompletableFuture<OrchestratorClient> orchestrator) {
         var settings = base.settings();
         var security = base.security();
+        security.acceptUsersWhile(link.users()::areUsersCurrent);
         base.opened(link.view().subscribe(topology -> {
             if (topology.epoch().value() > 0) {
                 security.replaceUsers(topology.users());
@@ -62,6 +63,8 @@ record Frontend(
                 tables,
                 admin,
                 services.createLoads(orchestrator),
+                announcement ->
+                        backups.running.announce(announcement, link.view().current()),
                 admission,
                 base.metrics(),
                 health);

@@ -62,11 +62,19 @@ final class NodeHealth {
                 .or(probes::readinessProblem)
                 .or(this::releaseProblem)
                 .or(rejoin::missingReplica)
-                .or(link.incomingCalls()::readinessProblem);
+                .or(link.incomingCalls()::readinessProblem)
+                .or(this::usersProblem);
         if (problem.isEmpty()) {
             rejoin.onReady();
         }
         return problem;
+    }
+
+    private Optional<String> usersProblem() {
+        return link.view().current().users().isEmpty() || link.users().areUsersCurrent()
+                ? Optional.empty()
+                : Optional.of(
+                        "the node rejects the cluster's users until it reaches a majority of _meta or of all nodes");
     }
 
     /** A node that has only learners does all its work while it is fenced: it serves eventual reads. */

@@ -169,6 +169,9 @@ final class ScratchNode {
                 call -> {
                     throw noService();
                 },
+                announcement -> {
+                    throw noService();
+                },
                 new AdmissionControl(live.current().limits()),
                 metrics,
                 health);

@@ -35,6 +35,8 @@ import io.aitta.platform.security.BindAddressValidator;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Security;
 import io.aitta.proto.v1.Admin;
+import io.aitta.proto.v1.AnnounceBackupRequest;
+import io.aitta.proto.v1.AnnounceBackupResponse;
 import io.aitta.proto.v1.Loads;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.codec.ElementCodec;
@@ -74,6 +76,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
             Routing tables,
             Function<Call, Admin> admin,
             Function<Call, Loads> loads,
+            Function<AnnounceBackupRequest, AnnounceBackupResponse> announcements,
             AdmissionControl admission,
             Metrics metrics,
             HealthChecks health) {}
@@ -136,6 +139,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         node.tables(),
                         node.admin(),
                         node.loads(),
+                        node.announcements(),
                         call -> new HttpService(keyBrowser, settingsReport, call),
                         node.health()::isReady,
                         node.metrics())));

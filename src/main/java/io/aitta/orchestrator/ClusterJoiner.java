@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.Address;
@@ -110,6 +111,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      * @param waitForPeers how long the node waits for nodes that may be running
      * @param isToForce whether the node forces a new cluster if it finds no other node with data
      * @param waitsForOtherRegions the setting {@code aitta.node.wait-for-other-regions}
+     * @param whyNotBootstrap see {@link JoinerView#whyNotBootstrap}
      */
     public record Search(
             Collection<String> seeds,
@@ -118,7 +120,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             PortProbe probe,
             IncomingCalls calls,
             boolean isToForce,
-            boolean waitsForOtherRegions) {}
+            boolean waitsForOtherRegions,
+            Supplier<Optional<String>> whyNotBootstrap) {}
 
     /** Receives the progress of joining. Called on the joiner's thread. */
     public interface Listener {
@@ -271,7 +274,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 members(),
                 search.calls().verdict(),
                 listener.hasData(),
-                isRemoved.getAsBoolean());
+                isRemoved.getAsBoolean(),
+                search.whyNotBootstrap().get());
     }
 
     private Members members() {

@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
@@ -126,6 +127,11 @@ record MetaStore(PartitionAccess access, LongSupplier timeoutNanos) {
                         : CompletableFuture.<Loaded>completedStage(new Loaded.Absent(head)))
                 .handle((loaded, failure) ->
                         loaded instanceof Loaded.Found found ? Optional.of(found.topology()) : Optional.empty());
+    }
+
+    /** The present epoch; empty if it cannot be read now. */
+    CompletionStage<OptionalLong> headIfAvailable() {
+        return head().handle((head, failure) -> failure == null ? OptionalLong.of(head.value()) : OptionalLong.empty());
     }
 
     /** The topology of a past epoch; {@link Topology#EMPTY} for {@link Epoch#ZERO}. */

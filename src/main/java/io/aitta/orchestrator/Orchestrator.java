@@ -6,6 +6,8 @@ import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.platform.health.ClusterHealth;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Rejection;
@@ -112,6 +114,26 @@ public final class Orchestrator {
                 .scheduleWithFixedDelay(
                         TopologyPoller.INTERVAL, TopologyPoller.INTERVAL, poller::poll, system.executionContext());
         return new OrchestratorClient(system, orchestrator, reporter, node.view(), meta);
+    }
+
+    /** Keeps confirming this node's users. */
+    public static void confirmUsers(
+            ActorSystem<?> system, OrchestratorSettings settings, Node node, UserConfirmer users) {
+        var sources = new UserConfirmer.Sources(
+                metaStore(node, settings)::headIfAvailable,
+                topology -> node.agents()
+                        .statuses(
+                                UserConfirmer.nodesThatCount(topology).stream()
+                                        .filter(node.health().up()::contains)
+                                        .toList(),
+                                any -> NodeQuery.getDefaultInstance(),
+                                settings.writeTimeout())
+                        .thenApply(reports -> reports.values().stream()
+                                .map(NodeReport::getAppliedEpoch)
+                                .toList()));
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        Duration.ZERO, UserConfirmer.TICK, () -> users.tick(sources), system.executionContext());
     }
 
     private static MetaStore metaStore(Node node, OrchestratorSettings settings) {

@@ -20,6 +20,7 @@ import io.aitta.platform.config.TestSettings;
 import io.aitta.platform.metrics.Metrics;
 import io.aitta.platform.metrics.Tracing;
 import io.aitta.platform.security.PortSecurity;
+import io.aitta.proto.v1.AnnounceBackupResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Http;
 import io.aitta.proto.v1.Loads;
@@ -83,6 +84,7 @@ public final class OpenServer implements AutoCloseable {
                 new Routing(topology),
                 admin.service,
                 OpenServer::noLoads,
+                announcement -> AnnounceBackupResponse.getDefaultInstance(),
                 OpenServer::httpService,
                 ready::get,
                 metrics);

@@ -197,6 +197,20 @@ class ChartTest {
     }
 
     @Test
+    void aSinglePodMayBootstrapOnlyUntilTheFirstUpgrade() throws Exception {
+        assertThat(render("replicas: 1")
+                        .get("ConfigMap shop-config")
+                        .at("/data/bootstrap")
+                        .asText())
+                .isEqualTo("shop-0");
+        assertThat(render("").get("ConfigMap shop-config").get("data").has("bootstrap"))
+                .isFalse();
+        assertThat(helm("replicas: 1", "template", "shop", "--is-upgrade").succeeded())
+                .contains("name: bootstrap", "aitta bootstrap /var/lib/aitta")
+                .doesNotContain("bootstrap: shop-0");
+    }
+
+    @Test
     void portsProbesAndTimeoutsAgreeWithTheNode() throws Exception {
         var objects = render("");
         var settings = settings(objects, 2);

@@ -271,7 +271,8 @@ class ClusterJoinerTest {
         var view = TopologyView.start(kit.system(), new ClusterFile(directory));
         var probe = new PortProbe(InetAddress.getLoopbackAddress(), "", this::resolve);
         var calls = new IncomingCalls(N1, IncomingCalls.Identity.NONE, "", view::current, () -> 0, System::nanoTime);
-        var search = new ClusterJoiner.Search(seeds, List.of(), Duration.ofMinutes(1), probe, calls, isToForce, true);
+        var search = new ClusterJoiner.Search(
+                seeds, List.of(), Duration.ofMinutes(1), probe, calls, isToForce, true, Optional::empty);
         return kit.spawn(ClusterJoiner.create(N1, search, known, view, () -> isRemoved, listener));
     }
 }

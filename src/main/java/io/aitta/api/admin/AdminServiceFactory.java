@@ -73,10 +73,10 @@ public record AdminServiceFactory(
             Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover) {
         var commands = new AdminCommandSender(view, submit);
         var live = new LiveStateCollector(agents, health);
-        var tables = new TableService(commands, view, messages, live, limits, splitVeto);
+        var tables = new TableService(commands, view, messages, live, partitions, limits, splitVeto);
         var nodes = new NodeService(commands, view, messages, live);
         var maintenance = new MaintenanceService(commands, view, live);
-        var users = new UserService(commands, view, health, access, partitions::nowMillis);
+        var users = new UserService(commands, view, health, live, access, partitions::nowMillis);
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);
         var topologyWatch = new TopologyWatch(messages, Call.PROGRESS_INTERVAL);

@@ -134,7 +134,7 @@ record NodeChecks(ClusterState cluster, Findings findings) {
                     CHECK_KIND_NODE,
                     node.value(),
                     "was started without another node of this cluster among its seeds. If it loses its disk while the"
-                            + " others are down, it cannot find them, and may bootstrap a second cluster. For its next start, add to --seeds: "
+                            + " others are down, it cannot find them. For its next start, add to --seeds: "
                             + others.stream().limit(SUGGESTED_SEEDS).collect(Collectors.joining(",")));
         }
     }

@@ -11,6 +11,7 @@ import io.aitta.common.counts.Counts;
 import io.aitta.orchestrator.SplitVeto;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.CrossPartitionReports;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
@@ -51,6 +52,7 @@ record TableService(
         TopologyView view,
         TopologySource messages,
         LiveStateCollector live,
+        PartitionAccess replicas,
         LimitSettings limits,
         SplitVeto splitVeto) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
@@ -145,9 +147,7 @@ record TableService(
     }
 
     CompletionStage<DropTableResponse> dropTable(DropTableRequest request, Call call) {
-        return commands.send(request, call)
-                .thenApply(done ->
-                        DropTableResponse.newBuilder().setEpoch(done.epoch()).build());
+        return new TableDropper(commands, live, replicas, request, call).run();
     }
 
     CompletionStage<ListTablesResponse> listTables(ListTablesRequest request) {

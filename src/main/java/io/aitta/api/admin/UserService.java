@@ -4,8 +4,10 @@ import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.orchestrator.UserConfirmer;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.security.Authorizer;
+import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.v1.ChangeUserResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListUsersRequest;
@@ -15,8 +17,10 @@ import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.User;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
@@ -29,8 +33,11 @@ record UserService(
         AdminCommandSender commands,
         TopologyView view,
         ClusterHealth health,
+        LiveStateCollector live,
         Authorizer access,
         LongSupplier nowMillis) {
+    private static final long POLL_MILLIS = 100;
+
     CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request) {
         Topology topology = view.current();
         if (topology.epoch().value() == 0) {
@@ -72,7 +79,35 @@ record UserService(
                     "this node lets anybody do anything, so users would protect nothing. First give every node a"
                             + " token file (aitta.security.token-file) with an administrator from 'aitta token create'");
         }
-        return commands.send(command, call).thenApply(done -> response(done.epoch(), name));
+        return commands.send(command, call)
+                .thenCompose(done -> awaitSpread(done.epoch(), call).thenApply(spread -> response(done.epoch(), name)));
+    }
+
+    /** Waits until no node can confirm its users without learning of this epoch: see {@link UserConfirmer}. */
+    private CompletionStage<Void> awaitSpread(long epoch, Call call) {
+        Topology topology = view.current();
+        var up = health.up();
+        var all = UserConfirmer.nodesThatCount(topology);
+        var asked = all.stream().filter(up::contains).toList();
+        return live.ofNodes(asked, NodeQuery.getDefaultInstance(), List.of(), call.deadlineNanos())
+                .thenCompose(reports -> {
+                    long applied = reports.nodes().values().stream()
+                            .filter(report -> report.getAppliedEpoch() >= epoch)
+                            .count();
+                    if (UserConfirmer.isSpread(topology, applied)) {
+                        return CompletableFuture.completedFuture(null);
+                    }
+                    if (call.deadlineNanos() - System.nanoTime() < TimeUnit.MILLISECONDS.toNanos(5 * POLL_MILLIS)) {
+                        throw ApiException.outcomeUnknown(
+                                "the change is stored, but has reached only " + applied + " of "
+                                        + all.size() + " nodes. If the others are running, they accept the"
+                                        + " old tokens and permissions until they are back in the cluster; stop them if necessary",
+                                false);
+                    }
+                    return CompletableFuture.runAsync(
+                                    () -> {}, CompletableFuture.delayedExecutor(POLL_MILLIS, TimeUnit.MILLISECONDS))
+                            .thenCompose(paused -> awaitSpread(epoch, call));
+                });
     }
 
     private ChangeUserResponse response(long epoch, String name) {
@@ -93,7 +128,7 @@ record UserService(
         if (!unreached.isEmpty()) {
             response.addWarnings(
                     "these nodes cannot be reached: " + unreached + ". If they are running, they accept the"
-                            + " old tokens and permissions until they are back in the cluster");
+                            + " old tokens and permissions for up to aitta.security.max-user-staleness");
         }
         return response.build();
     }

@@ -27,6 +27,8 @@ import io.aitta.platform.metrics.Metrics;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.AnnounceBackupRequest;
+import io.aitta.proto.v1.AnnounceBackupResponse;
 import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.Http;
@@ -116,6 +118,7 @@ public final class GrpcServer {
             Routing routing,
             Function<Call, Admin> admin,
             Function<Call, Loads> loads,
+            Function<AnnounceBackupRequest, AnnounceBackupResponse> announcements,
             Function<Call, Http> http,
             BooleanSupplier ready,
             Metrics metrics) {}
@@ -182,7 +185,12 @@ public final class GrpcServer {
     private static List<Rpc> bind(
             Services services, Function<Call, KvService> kv, LockService locks, RequestRecorder recorder) {
         Function<Call, Backup> backup = call -> new BackupService(
-                services.partitions(), services.commands(), services.collections(), services.routing(), call);
+                services.partitions(),
+                services.commands(),
+                services.collections(),
+                services.routing(),
+                services.announcements(),
+                call);
         var health = new HealthService(
                 services.ready(),
                 SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()),

@@ -8,6 +8,8 @@ import io.aitta.api.Routing;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.proto.v1.AnnounceBackupRequest;
+import io.aitta.proto.v1.AnnounceBackupResponse;
 import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
@@ -16,7 +18,9 @@ import io.aitta.proto.v1.ListScriptsResponse;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoreScriptResponse;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -26,7 +30,12 @@ import org.apache.pekko.stream.javadsl.Source;
  * is in memory. Also lists and stores scripts. Methods throw {@link ApiException}.
  */
 public record BackupService(
-        PartitionAccess partitions, CommandService commands, CollectionCodec collections, Routing routing, Call call)
+        PartitionAccess partitions,
+        CommandService commands,
+        CollectionCodec collections,
+        Routing routing,
+        Function<AnnounceBackupRequest, AnnounceBackupResponse> announcements,
+        Call call)
         implements Backup {
     /** The deadline applies to each record. The client decides how long the whole stream may take. */
     @Override
@@ -70,6 +79,11 @@ public record BackupService(
     private static boolean isRowOfBackup(byte[] rowKey) {
         return rowKey.length > RowLayout.PREFIX_BYTES
                 && (RowLayout.typeOf(rowKey) == RowLayout.FIELD || RowLayout.typeOf(rowKey) == RowLayout.VALUE);
+    }
+
+    @Override
+    public CompletionStage<AnnounceBackupResponse> announceBackup(AnnounceBackupRequest request) {
+        return CompletableFuture.completedFuture(announcements.apply(request));
     }
 
     @Override

@@ -87,7 +87,7 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                         + (isMerge
                                 ? ""
                                 : ". If its nodes are lost for good, run 'aitta table drop " + request.getTable()
-                                        + "', which keeps the loaded data, and resume this command"));
+                                        + " --yes --force', which keeps the loaded data, and resume this command"));
     }
 
     private CompletionStage<?> sealAndCommit() {

@@ -203,6 +203,13 @@ public record TableLoads(
                                 .thenCompose(paused -> calls.read(source, request, Optional.empty())));
     }
 
+    /** Seals the table of a merge against writes. Completes when no partition can acknowledge another one. */
+    public static CompletionStage<?> sealWrites(
+            PartitionAccess partitions, Topology topology, LoadInfo merge, long deadlineNanos) {
+        return new LoadCalls(partitions, deadlineNanos)
+                .seal(topology.partitionsOf(merge.name()), Seal.newBuilder().setWritesEpoch(merge.generation()));
+    }
+
     private static ByteString firstRowOf(SlotRange slots) {
         return ByteString.copyFrom(RowLayout.start(slots.firstBucket(), RowLayout.FIELD));
     }

@@ -20,6 +20,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -46,6 +47,7 @@ public final class Security implements AutoCloseable {
     private final ScheduledExecutorService timer;
 
     private final boolean insecure;
+    private final Duration maxUserStaleness;
 
     private final LongSupplier nowMillis;
     private final TokenAuthorizer tokens;
@@ -53,6 +55,7 @@ public final class Security implements AutoCloseable {
     private Security(SecuritySettings settings, String host, Optional<String> externalHost, LongSupplier nowMillis) {
         this.nowMillis = nowMillis;
         insecure = settings.insecure();
+        maxUserStaleness = settings.maxUserStaleness();
         tokens = settings.tokens()
                 .map(this::tokens)
                 .orElseGet(() -> new TokenAuthorizer(TokenFile.NONE, true, nowMillis));
@@ -140,6 +143,16 @@ public final class Security implements AutoCloseable {
             log.warn("The cluster has users, so this node requires their tokens. It has no token file, and therefore"
                     + " rejects the tokens in other nodes' files. Set aitta.security.token-file, and restart it");
         }
+    }
+
+    /** The setting {@code aitta.security.max-user-staleness}. */
+    public Duration maxUserStaleness() {
+        return maxUserStaleness;
+    }
+
+    /** See {@link TokenAuthorizer#acceptUsersWhile}. */
+    public void acceptUsersWhile(BooleanSupplier areCurrent) {
+        tokens.acceptUsersWhile(areCurrent);
     }
 
     private TokenAuthorizer tokens(Path file) {

@@ -18,6 +18,7 @@ import java.util.Optional;
  * @param clientAuthorities the authorities whose certificates identify users; empty if clients are not asked for any
  * @param nodeTls for connections between nodes; empty if they are not encrypted
  * @param reloadInterval how often the files are checked for changes
+ * @param maxUserStaleness for how long a node that is cut off accepts the cluster's users
  */
 public record SecuritySettings(
         boolean insecure,
@@ -26,7 +27,8 @@ public record SecuritySettings(
         Optional<Path> issuers,
         Optional<Path> clientAuthorities,
         Optional<TlsFiles> nodeTls,
-        Duration reloadInterval) {
+        Duration reloadInterval,
+        Duration maxUserStaleness) {
     private static final String SECTION = "aitta.security";
 
     public SecuritySettings {
@@ -46,7 +48,8 @@ public record SecuritySettings(
                 file(settings.section(SECTION + ".tls").string("issuers")),
                 file(settings.section(SECTION + ".tls").string("client-authorities")),
                 TlsFiles.read(settings.section(SECTION + ".node-tls"), SECTION + ".node-tls", true),
-                section.duration("reload-interval", Duration.ofMillis(100), Duration.ofHours(1)));
+                section.duration("reload-interval", Duration.ofMillis(100), Duration.ofHours(1)),
+                section.duration("max-user-staleness", Duration.ofSeconds(5), Duration.ofDays(365)));
     }
 
     private static Optional<Path> file(String name) {

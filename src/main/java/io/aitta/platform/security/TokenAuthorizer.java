@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -35,10 +36,15 @@ public final class TokenAuthorizer implements Authorizer {
         Optional<TokenEntry> holderOf(String hash) {
             return file.holderOf(hash).or(() -> Optional.ofNullable(byHash.get(hash)));
         }
+
+        boolean isInFile(String hash) {
+            return file.holderOf(hash).isPresent();
+        }
     }
 
     private final LongSupplier wallMillis;
     private volatile Accepted accepted;
+    private volatile BooleanSupplier areUsersCurrent = () -> true;
 
     /** Starts with a cluster that has no users. */
     public TokenAuthorizer(TokenFile tokens) {
@@ -73,6 +79,16 @@ public final class TokenAuthorizer implements Authorizer {
             }
         }
         accepted = new Accepted(accepted.file(), List.copyOf(users), byHash, true);
+    }
+
+    /**
+     * Rejects the cluster's users, also on open connections, whenever this node may have missed a revocation. The error is the
+     * retryable STARTING, so that clients try another node. The token file is not affected.
+     *
+     * @param areCurrent is called for each request, and must not block
+     */
+    void acceptUsersWhile(BooleanSupplier areCurrent) {
+        areUsersCurrent = areCurrent;
     }
 
     @Override
@@ -114,7 +130,7 @@ public final class TokenAuthorizer implements Authorizer {
     /** @param hash the hash of a token, or else the identity of {@code certificate} */
     private Principal principal(String hash, @Nullable ClientCertificate certificate) {
         Accepted now = accepted;
-        var found = new Lookup(now, now.holderOf(hash));
+        var found = new Lookup(now, now.holderOf(hash), now.isInFile(hash));
         if (found.holder().isEmpty() && !now.knowsUsers()) {
             throw new AccessDenied(
                     ErrorReason.STARTING,
@@ -139,7 +155,7 @@ public final class TokenAuthorizer implements Authorizer {
                 "this node does not know the token; it may have been revoked, or belong to another cluster");
     }
 
-    private record Lookup(Accepted in, Optional<TokenEntry> holder) {}
+    private record Lookup(Accepted in, Optional<TokenEntry> holder, boolean isInFile) {}
 
     private record TableKeys(TokenEntry holder, String table, KeyPrefixes readable, KeyPrefixes writable) {}
 
@@ -172,7 +188,7 @@ public final class TokenAuthorizer implements Authorizer {
                 // Treat the token as revoked if it now belongs to another name. This caller would otherwise get the new
                 // permissions while acting under the old name.
                 last = new Lookup(
-                        now, now.holderOf(hash).filter(holder -> holder.name().equals(name)));
+                        now, now.holderOf(hash).filter(holder -> holder.name().equals(name)), now.isInFile(hash));
                 found = last;
             }
             return valid(last);
@@ -188,6 +204,12 @@ public final class TokenAuthorizer implements Authorizer {
             TokenEntry holder = last.holder().get();
             if (holder.expiresMillis() != TokenEntry.NEVER && wallMillis.getAsLong() >= holder.expiresMillis()) {
                 throw AccessDenied.expired(holder.name(), Instant.ofEpochMilli(holder.expiresMillis()));
+            }
+            if (!last.isInFile() && !areUsersCurrent.getAsBoolean()) {
+                throw new AccessDenied(
+                        ErrorReason.STARTING,
+                        "this node is starting or is cut off from most of the cluster, and cannot tell whether the user"
+                                + " was revoked; ask another node, or use a token of the node's token file");
             }
             return holder;
         }

@@ -2,6 +2,7 @@ package io.aitta.tools.backup;
 
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
+import io.aitta.proto.v1.AnnounceBackupRequest;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -30,6 +31,9 @@ import java.util.concurrent.TimeUnit;
 
 /** The cluster that is backed up. Thread-safe; throws {@link AittaException}. */
 public interface BackupSource {
+    /** Short, so that a backup reaches another node long before the cluster takes it for gone. */
+    Duration ANNOUNCE_TIMEOUT = Duration.ofSeconds(3);
+
     Topology topology();
 
     /** The cluster time, which change timestamps are based on. The local clock may differ. */
@@ -56,6 +60,11 @@ public interface BackupSource {
      */
     default List<Partition> partitionsWithLoad(Optional<String> table) {
         return List.of();
+    }
+
+    /** Tells the cluster that a continuous backup is running. Returns whether a drop is waiting for that backup. */
+    default boolean announce(AnnounceBackupRequest backup) {
+        return false;
     }
 
     /** Reads the search indexes of a table with one partition: see {@link IndexDefinitions}. */
@@ -112,6 +121,23 @@ public interface BackupSource {
                 return client.admin()
                         .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
                         .getTopology(GetTopologyRequest.getDefaultInstance());
+            }
+
+            @Override
+            public boolean announce(AnnounceBackupRequest backup) {
+                try {
+                    return ToolServices.backup(client)
+                            .withDeadlineAfter(ANNOUNCE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
+                            .announceBackup(backup)
+                            .getAwaited();
+                } catch (AittaException failure) {
+                    // During a rolling upgrade, a node of release 0.7.0 may get the request. Its drops wait for no
+                    // backup.
+                    if (failure.reason() == ErrorReason.METHOD_UNKNOWN) {
+                        return false;
+                    }
+                    throw failure;
+                }
             }
 
             @Override

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -206,9 +207,13 @@ public final class BackupVerifier {
     private void verifyEndsOfLog(Catalog catalog, long firstBatch) throws IOException {
         var log = repository.log();
         var listing = log.list();
+        var claims = new Claims(repository.storage());
+        Set<Integer> standAlone = claims.hasRetention() ? claims.manual() : Set.of();
         for (Manifest backup : catalog.manifests()) {
-            // The retention keeps the log only for the backups of the log's scope.
-            boolean needsLog = base.isPresent() && base.get().scope().equals(backup.scope());
+            // The retention keeps the log only for the backups of the log's scope, and not for an older manual one.
+            boolean needsLog = base.isPresent()
+                    && base.get().scope().equals(backup.scope())
+                    && (base.get().number() == backup.number() || !standAlone.contains(backup.number()));
             var span = backup.log().orElse(null);
             if (span == null) {
                 continue;

@@ -1,5 +1,6 @@
 package io.aitta.tools.backup;
 
+import com.google.common.collect.Sets;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.tools.backup.ContinuousBackup.Tuning;
@@ -15,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -64,6 +66,12 @@ final class ChangeShipper implements AutoCloseable {
     /** Since when the responses have had an older topology than the log, by the monotonic clock. */
     private OptionalLong staleSinceMillis = OptionalLong.empty();
 
+    private Shipped lastPass = new Shipped(0, Set.of());
+    private volatile Shipped shipped = new Shipped(0, Set.of());
+
+    /** The log has all writes that were acknowledged before a topology epoch, except in the tables {@code behind}. */
+    record Shipped(long epoch, Set<String> behind) {}
+
     /** @param warnings may be called from any thread */
     ChangeShipper(
             BackupRepository repository, BackupSource source, Scope scope, Tuning tuning, Consumer<String> warnings) {
@@ -79,6 +87,11 @@ final class ChangeShipper implements AutoCloseable {
 
     LogWriter log() {
         return log;
+    }
+
+    /** May be called from any thread. */
+    Shipped shipped() {
+        return shipped;
     }
 
     /** Whether the log has every write that was acknowledged before this shipper's first pass. */
@@ -185,6 +198,13 @@ final class ChangeShipper implements AutoCloseable {
                             + Instant.ofEpochMilli(jump.fromMillis()) + " to " + Instant.ofEpochMilli(jump.toMillis())
                             + "; no change is lost, but check the clocks of the nodes"));
         }
+        // A batch can be restored only up to the time before its reads. So its last writes count when the next pass has
+        // ended.
+        shipped = new Shipped(
+                lastPass.epoch(),
+                Set.copyOf(Sets.union(lastPass.behind(), pass.behind().keySet())));
+        lastPass =
+                new Shipped(newestTopology.getEpoch(), Set.copyOf(pass.behind().keySet()));
         backlog = pass.backlog();
         return pass.hasMore();
     }

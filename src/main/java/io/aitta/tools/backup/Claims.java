@@ -16,6 +16,7 @@ import java.util.TreeSet;
  * <pre>
  *   claims/follow       a continuous backup keeps the whole history of its scope. Only its own retention shortens that
  *   claims/keep-7/12    backup 12 is one of the newest 7 that were made with --keep 7
+ *   claims/manual/9     backup 9 was made without --keep, and stays until this file is deleted
  * </pre>
  *
  * <p>A claim does not lapse: a schedule that has ended looks like one that runs once a year, and only a clock could tell them apart.
@@ -23,6 +24,7 @@ import java.util.TreeSet;
 record Claims(BackupStorage storage) {
     private static final String DIRECTORY = "claims";
     private static final String SCHEDULE = DIRECTORY + "/keep-";
+    static final String MANUAL = DIRECTORY + "/manual";
 
     /** The file by which a continuous backup claims all backups with its scope. */
     static String ofContinuous(Scope scope) {
@@ -47,6 +49,20 @@ record Claims(BackupStorage storage) {
         create(ofSchedule(keep) + "/" + number);
     }
 
+    void claimManual(int number) throws IOException {
+        create(MANUAL + "/" + number);
+    }
+
+    /** The numbers of the backups that were made without {@code --keep} or {@code --follow}. */
+    NavigableSet<Integer> manual() throws IOException {
+        return numbersIn(MANUAL);
+    }
+
+    /** Whether a schedule or a continuous backup has used the location, and so may delete the beginning of the log. */
+    boolean hasRetention() throws IOException {
+        return storage.list(DIRECTORY).stream().anyMatch(name -> !MANUAL.equals(DIRECTORY + "/" + name));
+    }
+
     void release(int keep, int number) throws IOException {
         storage.delete(ofSchedule(keep) + "/" + number);
     }
@@ -60,8 +76,12 @@ record Claims(BackupStorage storage) {
     }
 
     NavigableSet<Integer> numbersOf(int keep) throws IOException {
+        return numbersIn(ofSchedule(keep));
+    }
+
+    private NavigableSet<Integer> numbersIn(String directory) throws IOException {
         var numbers = new TreeSet<Integer>();
-        storage.list(ofSchedule(keep)).stream()
+        storage.list(directory).stream()
                 .map(Ints::tryParse)
                 .filter(Objects::nonNull)
                 .forEach(numbers::add);

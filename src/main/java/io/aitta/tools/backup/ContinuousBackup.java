@@ -2,6 +2,7 @@ package io.aitta.tools.backup;
 
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.client.AittaException;
+import io.aitta.proto.v1.AnnounceBackupRequest;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.tools.backup.LogBatch.Header;
 import io.aitta.tools.backup.Manifest.Scope;
@@ -17,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * newest backup before the wanted time, and the log from there on. The log does not depend on the full backups, so it
  * continues during the hours that one of them may take. A table that a load has replaced is copied alone: see {@link TableSwitch}.
  *
- * <p>Four tasks run in threads of their own, and each is retried for as long as it fails: {@link #ship},
- * {@link #merge}, {@link #backUpIfDue}, {@link #report} and {@link #followUsers}. All state is in the repository. While another process
- * writes the log, this one runs none of the last three. Only {@link #stop} may be called from other threads.
+ * <p>These tasks run in threads of their own, and each is retried for as long as it fails: {@link #ship},
+ * {@link #merge}, {@link #backUpIfDue}, {@link #report}, {@link #followUsers} and {@link #announce}. All state is in the repository. While another process
+ * writes the log, this one runs only the first. Only {@link #stop} may be called from other threads.
  */
 public final class ContinuousBackup implements AutoCloseable {
     /** The shortest time between two full backups, unless the log has a gap. It limits their number to 8,760 a year. */
@@ -82,6 +83,11 @@ public final class ContinuousBackup implements AutoCloseable {
 
     private long mergedBefore;
 
+    /** Whether the cluster has said that a drop is waiting for this backup. */
+    private volatile boolean isAwaited;
+
+    private long ticksUntilPass;
+
     public ContinuousBackup(BackupRepository repository, BackupSource source, Options options, Listener listener) {
         this(repository, source, options, listener, Tuning.NORMAL);
     }
@@ -123,7 +129,13 @@ public final class ContinuousBackup implements AutoCloseable {
             var threads = new ArrayList<Thread>();
             var second = Duration.ofSeconds(1);
             try {
-                threads.add(tasks.start("shipping changes", options.interval(), options.interval(), this::ship));
+                long ticks = Math.ceilDiv(options.interval().toNanos(), second.toNanos());
+                threads.add(tasks.start(
+                        "shipping changes",
+                        options.interval().dividedBy(ticks),
+                        options.interval(),
+                        () -> shipIfDue(ticks)));
+                threads.add(tasks.start("announcing the backup to the cluster", second, second, () -> announce(false)));
                 threads.add(tasks.start("merging the log", second, MAX_RETRY_PAUSE, this::merge));
                 threads.add(
                         tasks.start("the full backup or the retention", second, MAX_RETRY_PAUSE, this::backUpIfDue));
@@ -134,6 +146,7 @@ public final class ContinuousBackup implements AutoCloseable {
                 stop();
                 threads.forEach(Thread::interrupt);
                 threads.forEach(thread -> Uninterruptibles.joinUninterruptibly(thread, 10, TimeUnit.SECONDS));
+                announceStop();
             }
         }
         tasks.throwIfFailed();
@@ -155,6 +168,40 @@ public final class ContinuousBackup implements AutoCloseable {
             hasMore = shipper.ship();
         }
         return hasMore;
+    }
+
+    /** Ships once in so many ticks, or at each tick while a drop is waiting. */
+    private boolean shipIfDue(long ticks) throws IOException {
+        if (--ticksUntilPass > 0 && !isAwaited) {
+            return false;
+        }
+        boolean hasMore = ship();
+        ticksUntilPass = hasMore ? 0 : ticks;
+        return hasMore;
+    }
+
+    /** Makes drops wait for this backup, also while {@link #ship} is blocked by an outage of the location. */
+    private boolean announce(boolean isStopping) {
+        if (!shipper.log().isStandingBy()) {
+            var restorable = schedule.restorable();
+            isAwaited = source.announce(AnnounceBackupRequest.newBuilder()
+                    .setLocation(repository.location())
+                    .setTable(options.scope().table().orElse(""))
+                    .setShippedEpoch(restorable.epoch())
+                    .addAllBehind(restorable.behind())
+                    .setStopping(isStopping)
+                    .build());
+        }
+        return false;
+    }
+
+    private void announceStop() {
+        try {
+            announce(true);
+        } catch (AittaException failure) {
+            listener.note("the cluster was not told that this backup stops, so drops wait for it for up to 30 s: "
+                    + failure.messageWithReason());
+        }
     }
 
     /** Whether this process writes the log, rather than standing by for another one. */

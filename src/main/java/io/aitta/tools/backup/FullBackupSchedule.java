@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.tools.backup.BackupRepository.Catalog;
+import io.aitta.tools.backup.ChangeShipper.Shipped;
 import io.aitta.tools.backup.ContinuousBackup.Listener;
 import io.aitta.tools.backup.ContinuousBackup.Options;
 import io.aitta.tools.backup.LogBatch.Gap;
@@ -16,11 +17,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The full backups and table copies of a {@link ContinuousBackup}: when they are due, when they are deleted, and up to
- * which time they can be rolled forward. Only {@link #stop} and {@link #record} may run beside {@link #backUpIfDue}.
+ * which time they can be rolled forward. Only {@link #stop}, {@link #record} and {@link #restorable} may run beside {@link #backUpIfDue}.
  */
 final class FullBackupSchedule {
     /**
@@ -197,6 +200,18 @@ final class FullBackupSchedule {
     /** Whether a backup can be rolled forward to the end of the log. */
     private boolean reachesEndOfLog(Base backup) {
         return backup.history() != History.FORKED && gaps().stream().allMatch(gap -> gap.precedes(backup.manifest()));
+    }
+
+    /** What a restore can reach: the log is of no use for a table until a full backup or a copy precedes it. */
+    Shipped restorable() {
+        Shipped logged = shipper.shipped();
+        Base last = base;
+        if (last == null || !reachesEndOfLog(last)) {
+            return new Shipped(0, Set.of());
+        }
+        var behind = new TreeSet<>(logged.behind());
+        basesOf(last).awaited().forEach(switched -> behind.add(switched.table()));
+        return new Shipped(logged.epoch(), behind);
     }
 
     /** The reason why a full backup is due, for a message; empty if none is due. */

@@ -21,6 +21,19 @@ import java.util.stream.Collectors;
 public final class Retention {
     private Retention() {}
 
+    /** Keeps every retention from deleting a backup that was made without {@code --keep}. */
+    public static void keepForever(BackupRepository repository, Backup made) throws IOException {
+        new Claims(repository.storage()).claimManual(made.number());
+    }
+
+    /**
+     * Whether a backup for {@link #keepForever} must be a full one. An incremental one would keep another command's retention
+     * from ever shortening the log.
+     */
+    public static boolean isShared(BackupRepository repository) throws IOException {
+        return new Claims(repository.storage()).hasRetention();
+    }
+
     /**
      * @param made the backup that has just been completed
      * @param keep how many of the newest backups with the same scope as {@code made} to keep, in addition to the
@@ -86,6 +99,7 @@ public final class Retention {
             Consumer<String> warnings)
             throws IOException {
         NavigableSet<Integer> expired = new TreeSet<>();
+        var manual = new Claims(repository.storage()).manual();
         if (oldestKept.isPresent()) {
             var claims = new Claims(repository.storage()).bySchedule();
             var unwanted = expired(catalog, newest.scope(), oldestKept.get(), Set.of());
@@ -97,12 +111,26 @@ public final class Retention {
                                     + repository.storage().locate(Claims.ofSchedule(keep)) + "' with all its files");
                 }
             });
-            var claimed = claims.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+            var claimed = claims.values().stream().flatMap(Set::stream).collect(Collectors.toCollection(TreeSet::new));
+            // A full backup can be restored alone, so it keeps neither the log nor the increments that follow it.
+            var needLog = new TreeSet<>(manual);
+            catalog.manifests().stream()
+                    .filter(Manifest::holdsAllData)
+                    .map(Manifest::number)
+                    .forEach(needLog::remove);
+            if (!Collections.disjoint(needLog, unwanted)) {
+                warnings.accept(
+                        "older incremental backups are kept because they were made without --keep, and so is the"
+                                + " log since then. To release them, delete the files with their numbers in '"
+                                + repository.storage().locate(Claims.MANUAL) + "'");
+            }
+            claimed.addAll(needLog);
             expired.addAll(expired(catalog, newest.scope(), oldestKept.get(), claimed));
         }
         var oldestFull = catalog.fullBackups(newest.scope()).stream()
                 .filter(backup -> !expired.contains(backup.number()))
                 .findFirst();
+        expired.removeAll(manual);
         if (oldestKept.isPresent() && oldestFull.isPresent()) {
             catalog.tableCopies().stream()
                     .filter(copy -> copy.copyFor().equals(Optional.of(newest.scope()))

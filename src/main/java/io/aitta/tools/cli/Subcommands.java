@@ -3,6 +3,7 @@ package io.aitta.tools.cli;
 import io.aitta.tools.cli.cluster.ClusterCommands;
 import io.aitta.tools.cli.cluster.DerivedCommand;
 import io.aitta.tools.cli.keys.KeyCommands;
+import io.aitta.tools.cli.node.BootstrapCommand;
 import io.aitta.tools.cli.node.ServeCommand;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -44,7 +45,7 @@ final class Subcommands {
     }
 
     static final List<Group> GROUPS = List.of(
-            new Group("Running nodes", List.of(QuickstartCommand.class, ServeCommand.class)),
+            new Group("Running nodes", List.of(QuickstartCommand.class, ServeCommand.class, BootstrapCommand.class)),
             new Group("Keys", KeyCommands.BASIC),
             new Group("Batches and ranges", KeyCommands.BATCHES_AND_RANGES),
             new Group("Export and import", KeyCommands.EXPORT_AND_IMPORT),

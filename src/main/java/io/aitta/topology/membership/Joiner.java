@@ -22,7 +22,8 @@ import java.util.Set;
  *
  * <ul>
  *   <li><b>Joining</b> follows {@link SeedElection}. A node without data does not begin a cluster while an existing
- *       cluster calls it, and joins that cluster instead ({@link IncomingCalls}).
+ *       cluster calls it, and joins that cluster instead ({@link IncomingCalls}). It may also need an operator's
+ *       permission to begin one ({@link JoinerView#whyNotBootstrap}).
  *   <li><b>Merging.</b> While a member's cluster lacks most of the known nodes, the member continues to look for them,
  *       because they may have formed the cluster elsewhere ({@link MergeRule}).
  *   <li><b>Forcing.</b> A node that is to force a new cluster first looks for its old one, and joins nothing.
@@ -170,6 +171,12 @@ public final class Joiner {
     public List<JoinerAction> greeted(JoinerGreeting greeting, JoinerView view) {
         boolean isOutside = (state == State.SEARCHING || state == State.JOINING)
                 && !view.members().hasSelf();
+        if (isOutside
+                && view.whyNotBootstrap().isPresent()
+                && greeting.announcement().cluster().isEmpty()) {
+            // Another empty node may have this one as its only seed, and would bootstrap a cluster with it.
+            return List.of();
+        }
         var problem = isOutside ? greeting.versionProblem(remembered, view.topology()) : Optional.<String>empty();
         if (problem.isPresent()) {
             exit(new JoinerAction.Stop(problem.get()));
@@ -330,7 +337,7 @@ public final class Joiner {
     }
 
     private void begin(JoinerView view) {
-        var reasonNotTo = view.calls().reasonNotToBegin();
+        var reasonNotTo = view.calls().reasonNotToBegin().or(view::whyNotBootstrap);
         if (reasonNotTo.isPresent()) {
             actions.add(new JoinerAction.ReportWait(reasonNotTo.get()));
         } else if (settings.isToForce()) {

@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -16,9 +17,17 @@ import java.util.stream.Collectors;
  * @param hasData whether the node has replicas, or the cluster has registered its data directory
  * @param isRemoved whether this node no longer belongs to the cluster, which {@code members} does not show: the other
  *     nodes have removed it, or it has adopted a cluster that replaces this one
+ * @param whyNotBootstrap why this node, which remembers no cluster, may only join one that exists; empty if it may help
+ *     to bootstrap one
  */
 public record JoinerView(
-        long now, Topology topology, Members members, IncomingCalls.Verdict calls, boolean hasData, boolean isRemoved) {
+        long now,
+        Topology topology,
+        Members members,
+        IncomingCalls.Verdict calls,
+        boolean hasData,
+        boolean isRemoved,
+        Optional<String> whyNotBootstrap) {
     /** The nodes of a topology that have an address. */
     static Set<NodeId> nodesOf(Topology topology) {
         return topology.nodes().stream()

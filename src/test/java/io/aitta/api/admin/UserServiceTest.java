@@ -1,7 +1,9 @@
 package io.aitta.api.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.common.NodeId;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
@@ -50,6 +52,21 @@ class UserServiceTest {
         access = new TokenAuthorizer(TokenFile.read(Files.writeString(dir.resolve("tokens"), line)));
     }
 
+    @BeforeEach
+    void letTheNodesApplyEachChange() {
+        nodes.health.keySet().forEach(node -> nodes.report(node, report -> report.setAppliedEpoch(13)));
+    }
+
+    @Test
+    void aRevocationThatMostNodesMayNeverLearnOfDoesNotSucceed() {
+        nodes.with("n002", NodeState.UNREACHABLE).report(new NodeId("n003"), report -> report.setAppliedEpoch(12));
+        var request = RevokeUserRequest.newBuilder().setName("app").build();
+
+        var response = users().change(request, "app", Responses.withinMillis(100));
+
+        assertThatThrownBy(response.toCompletableFuture()::join).hasMessageContaining("has reached only 1 of 3 nodes");
+    }
+
     @Test
     void tokenHashesAreListedOnlyOnRequestAndNeverForTheTokenFile() {
         var plain = Responses.done(users().listUsers(ListUsersRequest.getDefaultInstance()));
@@ -86,6 +103,7 @@ class UserServiceTest {
     private UserService users() {
         var commands = new AdminCommandSender(
                 view, (command, deadline) -> CompletableFuture.completedFuture(new OrchestratorReply.Done(13, 0)));
-        return new UserService(commands, view, nodes, access, System::currentTimeMillis);
+        return new UserService(
+                commands, view, nodes, new LiveStateCollector(nodes.agents, nodes), access, System::currentTimeMillis);
     }
 }

@@ -80,6 +80,7 @@ class GrpcAuthorizerTest {
 
     private static final Set<String> FOR_READERS_OF_THE_TABLE = Set.of(
             "Backup/ReadPartition",
+            "Backup/AnnounceBackup",
             "Kv/Get",
             "Kv/Exists",
             "Kv/TimeToLive",

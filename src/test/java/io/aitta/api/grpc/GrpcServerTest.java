@@ -14,6 +14,7 @@ import io.aitta.api.admin.FakeAdmin;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.security.PortSecurity;
+import io.aitta.proto.v1.AnnounceBackupResponse;
 import io.aitta.redis.DataCommands;
 import io.aitta.redis.codec.ElementCodec;
 import java.net.InetAddress;
@@ -63,6 +64,7 @@ class GrpcServerTest {
                 new Routing(new FakeTopology()),
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
                 OpenServer::noLoads,
+                announcement -> AnnounceBackupResponse.getDefaultInstance(),
                 OpenServer::httpService,
                 () -> true,
                 TestCalls.METRICS);

@@ -81,6 +81,7 @@ class BindAddressValidatorTest {
                 Optional.empty(),
                 Optional.empty(),
                 nodeTls ? TLS : Optional.empty(),
-                Duration.ofSeconds(5));
+                Duration.ofSeconds(5),
+                Duration.ofMinutes(5));
     }
 }

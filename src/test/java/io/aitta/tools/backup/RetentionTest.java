@@ -86,6 +86,17 @@ class RetentionTest {
         assertThat(root.toFile().list()).containsExactlyInAnyOrder("000004.json", newest.directory(), "claims");
     }
 
+    @Test
+    void anIncrementThatWasMadeWithoutKeepKeepsItsBaseAndIsNamed() throws IOException {
+        backUp(Scope.CLUSTER);
+        increment(Scope.CLUSTER, 1);
+        new Claims(BackupRepository.in(root).storage()).claimManual(2);
+        backUp(Scope.CLUSTER);
+
+        assertThat(runSchedule(Scope.CLUSTER, 1)).containsExactly(3);
+        assertThat(warnings).singleElement().asString().contains("without --keep", "claims/manual");
+    }
+
     private List<Integer> runSchedule(Scope scope, int keep) throws IOException {
         backUp(scope);
         return deletedToKeep(keep);

@@ -55,6 +55,7 @@ class JoinerTest {
     private Members members = Members.NONE;
     private boolean hasData = true;
     private boolean isRemoved;
+    private Optional<String> whyNotBootstrap = Optional.empty();
     private final IncomingCalls calls =
             new IncomingCalls(A, Identity.ADDRESS_AND_ID, "", () -> topology, () -> members.count(), () -> now);
     private Joiner joiner = TestClusters.joiner("a", Topology.EMPTY, List.of(), false);
@@ -70,6 +71,24 @@ class JoinerTest {
         belongTo("a");
         assertThat(runFor(SECOND)).containsExactly(new SlowDown());
         assertThat(joiner.state()).isEqualTo(State.MEMBER);
+    }
+
+    @Test
+    void aNodeThatNeedsPermissionBeginsAClusterOnlyWhenItHasIt() {
+        whyNotBootstrap = Optional.of("it has no permission");
+        assertThat(runFor(600 * SECOND)).doesNotContain(new Begin()).contains(new ReportWait("it has no permission"));
+
+        whyNotBootstrap = Optional.empty();
+        assertThat(tick()).contains(new Begin());
+    }
+
+    @Test
+    void aNodeWithoutPermissionIgnoresEmptyNodesButJoinsAClusterThatExists() {
+        whyNotBootstrap = Optional.of("it has no permission");
+        assertThat(greeted(member("b", "", 1))).isEmpty();
+        assertThat(only(Join.class, runFor(3 * SECOND))).isEmpty();
+
+        assertThat(greeted(member("c", "old", 2))).contains(new Join(addressOf("c")));
     }
 
     @Test
@@ -379,7 +398,7 @@ class JoinerTest {
 
     private JoinerView situation() {
         now += 1_000;
-        return new JoinerView(now, topology, members, calls.verdict(), hasData, isRemoved);
+        return new JoinerView(now, topology, members, calls.verdict(), hasData, isRemoved, whyNotBootstrap);
     }
 
     private List<JoinerAction> tick() {

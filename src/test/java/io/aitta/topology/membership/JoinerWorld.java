@@ -21,6 +21,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -123,7 +124,13 @@ final class JoinerWorld extends World<Random> {
                             addressOf(members.get(0).machine.name));
             boolean hasLeft = isRemoved || machine.successor != null;
             return new JoinerView(
-                    now() - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
+                    now() - startedAt + 1,
+                    machine.topology,
+                    view,
+                    calls.verdict(),
+                    machine.hasData(),
+                    hasLeft,
+                    Optional.empty());
         }
 
         private static Set<String> addresses(List<Run> runs) {

@@ -136,7 +136,7 @@ final class BackupCommand extends CommandGroup {
                 paramLabel = "N",
                 description =
                         "Then delete all but the newest N backups and those that they need, and make every Nth "
-                                + "backup a full one (default: delete none). The backups of --follow, and those made with another --keep, stay.")
+                                + "backup a full one (default: delete none, and keep this one for ever). The backups of --follow, and those made with another --keep or without one, stay.")
         private @Nullable Integer keep;
 
         @Option(names = "--full", description = "Make a full backup, even if there are earlier ones.")
@@ -186,6 +186,9 @@ final class BackupCommand extends CommandGroup {
                     return follow(backups);
                 }
                 var made = create(backups);
+                if (keep == null) {
+                    Retention.keepForever(backups, made);
+                }
                 return report(backups, made, recordAndPrune(backups, made));
             } catch (BackupException | IOException e) {
                 throw failed(e);
@@ -250,13 +253,14 @@ final class BackupCommand extends CommandGroup {
         }
 
         @SuppressWarnings("try")
-        private Backup create(BackupRepository backups) {
+        private Backup create(BackupRepository backups) throws IOException {
+            boolean isFull = full || keep == null && Retention.isShared(backups);
             var scope = new Manifest.Scope(tableOption(), tablesOnly);
             var create = new ScheduledBackup(
                     backups,
                     BackupSource.of(client(), settings().timeout()),
                     new ScheduledBackup.Options(
-                            scope, full, resume, keep == null ? Integer.MAX_VALUE : keep, !trustsBases),
+                            scope, isFull, resume, keep == null ? Integer.MAX_VALUE : keep, !trustsBases),
                     now -> progress.update(now.events(), now.bytes(), now.done(), now.total()),
                     this::warn);
             progress.start();

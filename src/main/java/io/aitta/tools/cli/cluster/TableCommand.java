@@ -15,6 +15,7 @@ import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.tools.cli.command.CliCommand;
+import io.aitta.tools.cli.command.Clients;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.CommandGroup;
 import io.aitta.tools.cli.command.ExitStatus;
@@ -24,6 +25,7 @@ import io.aitta.tools.cli.command.Numbers;
 import io.aitta.tools.cli.text.ByteSizes;
 import io.aitta.tools.cli.text.Durations;
 import io.aitta.tools.cli.text.Text;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -242,12 +244,24 @@ final class TableCommand extends CommandGroup {
 
     @Command(
             name = "drop",
-            description = "Removes a table with all of its data. This cannot be undone.",
+            description = {
+                "Removes a table with all of its data. This cannot be undone.",
+                "If a continuous backup is running, the table's writes are first paused until the backup has them all. If that "
+                        + "takes longer than --timeout (default here: 1m), the table stays. A backup that has been silent for 30 s is not waited for."
+            },
             footer = "  aitta table drop events --yes")
     @JsonResponse(DropTableResponse.class)
     static final class DropCommand extends AdminCliCommand.ForTable {
+        /** Long enough for a backup that was killed to count as gone. */
+        private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
         @Option(names = "--yes", description = "Required, because the data is lost.")
         private boolean yes;
+
+        @Option(
+                names = "--force",
+                description = "Do not wait for a continuous backup, which then lacks the last writes.")
+        private boolean force;
 
         @Override
         int execute() {
@@ -255,8 +269,12 @@ final class TableCommand extends CommandGroup {
                 throw CommandException.badInput("this would remove table " + Text.quote(table)
                         + " and all of its data for good; add --yes if that is what you want");
             }
-            var response = admin().dropTable(
-                            DropTableRequest.newBuilder().setName(table).build());
+            var response = Clients.admin(client(), timeoutOption().orElse(TIMEOUT))
+                    .dropTable(DropTableRequest.newBuilder()
+                            .setName(table)
+                            .setForce(force)
+                            .build());
+            response.getWarningsList().forEach(this::warn);
             return printResult("table " + table + " dropped, epoch " + response.getEpoch(), response);
         }
     }

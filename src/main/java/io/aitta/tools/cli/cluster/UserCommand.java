@@ -430,7 +430,7 @@ final class UserCommand extends CommandGroup {
             name = "revoke",
             description = {
                 "Removes a user with all its tokens, and closes its connections.",
-                "A node that is cut off accepts the tokens until it is back; a warning names such nodes. If there is no "
+                "A node that is cut off accepts the tokens for up to 5 minutes (aitta.security.max-user-staleness); a warning names such nodes. If there is no "
                         + "such user, the exit code is 1."
             },
             footer = "  aitta user revoke alice")

@@ -30,7 +30,8 @@ import picocli.CommandLine.Option;
             "Options override the configuration file, which overrides the defaults. reference.conf "
                     + "explains all settings. AITTA_JAVA_OPTS sets options for the Java VM, such as -Xmx2g. A -Daitta.KEY=VALUE among them counts as -D.",
             "A new cluster bootstraps when all nodes in --seeds are running: give its first nodes the same "
-                    + "list, in any order. A node without seeds bootstraps a cluster of its own. After a restart a node "
+                    + "list, in any order. A node without other seeds bootstraps a cluster of its own: at once if "
+                    + "--host is a loopback address, and otherwise after 'aitta bootstrap'. After a restart a node "
                     + "finds its cluster without seeds, and any majority of the nodes is enough for the cluster to "
                     + "start again.",
             "A node that listens on another address than loopback needs TLS and tokens (aitta.security in the "

@@ -72,9 +72,9 @@ class BackupFixturesTest {
     void newBackupsContinueInTheLocation(Path release) throws IOException {
         Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
         try (var node = start(dir, unzip(release.resolve("data.zip"), dir.resolve("data")))) {
-            run(dir, node, "backup create " + backup);
+            run(dir, node, "backup create --keep 4 " + backup);
             run(dir, node, "-t ordered set added afterwards");
-            run(dir, node, "backup create " + backup);
+            run(dir, node, "backup create --keep 4 " + backup);
             // Backup 1 is not among the newest four, but backup 2 needs it.
             run(dir, node, "backup create --keep 4 " + backup);
             run(dir, node, "backup verify " + backup);

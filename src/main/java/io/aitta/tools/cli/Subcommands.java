@@ -67,7 +67,7 @@ final class Subcommands {
             new Alias("leave", ClusterCommands.NODE_REMOVE, "node remove", List.of("--drain")));
 
     private static final Set<String> ONLY_AT_A_PROMPT = Set.of("use");
-    private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "repl", "lock");
+    private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "bootstrap", "repl", "lock");
 
     private Subcommands() {}
 

@@ -270,7 +270,7 @@ class S3BackupTest extends BackupFixture {
     @Test
     void theFirstOfTwoConcurrentRunsToCompleteWins() throws IOException {
         createFilled("t", 1, 100);
-        succeeds("backup create " + url + " -t t");
+        succeeds("backup create " + url + " -t t --keep 1");
         var isDue = new AtomicBoolean(true);
         source.fault = (partition, number) -> {
             if (number == 1 && isDue.getAndSet(false)) {

@@ -254,13 +254,12 @@ final class BackupCommand extends CommandGroup {
 
         @SuppressWarnings("try")
         private Backup create(BackupRepository backups) throws IOException {
-            boolean isFull = full || keep == null && Retention.isShared(backups);
+            int longestChain = keep != null ? keep : Retention.isShared(backups) ? 1 : Integer.MAX_VALUE;
             var scope = new Manifest.Scope(tableOption(), tablesOnly);
             var create = new ScheduledBackup(
                     backups,
                     BackupSource.of(client(), settings().timeout()),
-                    new ScheduledBackup.Options(
-                            scope, isFull, resume, keep == null ? Integer.MAX_VALUE : keep, !trustsBases),
+                    new ScheduledBackup.Options(scope, full, resume, longestChain, !trustsBases),
                     now -> progress.update(now.events(), now.bytes(), now.done(), now.total()),
                     this::warn);
             progress.start();

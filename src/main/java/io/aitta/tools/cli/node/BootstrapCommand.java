@@ -3,6 +3,7 @@ package io.aitta.tools.cli.node;
 import io.aitta.node.BootstrapPermit;
 import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
+import io.aitta.tools.cli.command.ValueFiles;
 import io.aitta.tools.cli.text.Json;
 import io.aitta.tools.cli.text.Text;
 import java.io.IOException;
@@ -39,7 +40,8 @@ public final class BootstrapCommand extends CliCommand {
                             : name + " belongs to a cluster already; nothing was changed",
                     () -> Json.object().put("changed", isGranted));
         } catch (IOException failure) {
-            throw CommandException.badInput("the data directory " + name + " cannot be written: " + failure);
+            throw CommandException.badInput(
+                    "the data directory " + name + " cannot be written: " + ValueFiles.describe(failure));
         }
     }
 }

@@ -6,6 +6,7 @@ import { HEALTH_CHECK, type Method } from './api.js';
 import type { Credentials } from './credentials.js';
 import { Failure } from './failure.js';
 import type { Lifetime } from './lifetime.js';
+import { KEEPALIVE, Monitored } from './liveness.js';
 
 /** Each purpose has connections of its own, so that neither streams nor large values keep a lock's renewal waiting. */
 export type Purpose = 'calls' | 'locks' | 'streams';
@@ -17,9 +18,9 @@ const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   'grpc.dns_min_time_between_resolutions_ms': 1_000,
   'grpc.enable_retries': 0,
   'grpc.enable_channelz': 0,
-  'grpc.keepalive_time_ms': 10_000,
-  'grpc.keepalive_timeout_ms': 5_000,
-  'grpc.keepalive_permit_without_calls': 1,
+  ...KEEPALIVE,
+  // How far a node may send ahead. With the default of 64 KiB, a round trip of 50 ms would allow only 1.3 MB/s.
+  'grpc-node.flow_control_window': 2 ** 21,
   'grpc.max_reconnect_backoff_ms': 5_000,
   // The nodes limit the size of values. By default, gRPC receives only 4 MiB.
   'grpc.max_receive_message_length': -1,
@@ -157,7 +158,7 @@ export class Endpoint {
     if (free) return free;
     // Channels with equal options would share a connection.
     const options = { ...CHANNEL_OPTIONS, ...(this.clusterId === undefined && ROUND_ROBIN), ...this.#security.options, 'aitta.connection': randomUUID() };
-    const channel = new Channel(this, () => new grpc.Client(`dns:///${this.address.text}`, this.#security.credentials, options), this.#lifetime);
+    const channel = new Channel(this, () => new grpc.Client(`dns:///${this.address.text}`, new Monitored(this.#security.credentials), options), this.#lifetime);
     channels.push(channel);
     return channel;
   }

@@ -3,9 +3,11 @@ export type { Client, ConnectOptions, CreateTableOptions, TableInfo, TableOption
 export * from './errors.js';
 export type { KeyLease } from './lease.js';
 export type { Election, Lease, LockOptions } from './lock.js';
+export type { Mirror, MirrorOptions, MirrorState } from './mirror.js';
 export type { Reader } from './reader.js';
 export type { Snapshot, SnapshotOptions } from './snapshot.js';
 export type { Table } from './table.js';
 export type { TransactionContext, TransactOptions } from './transaction.js';
 export type * from './types.js';
+export { affects } from './watch.js';
 export type { Watch, WatchEvent, WatchOptions } from './watch.js';

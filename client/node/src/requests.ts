@@ -5,7 +5,7 @@ import { KeyLease } from './lease.js';
 
 const { bytes, millis, object, optional, options, signal } = check;
 
-export const consistency = check.oneOf({ strong: ReadConsistency.STRONG, session: ReadConsistency.SESSION, eventual: ReadConsistency.EVENTUAL });
+export const consistency = check.oneOf({ strong: ReadConsistency.STRONG, lease: ReadConsistency.LEASE, session: ReadConsistency.SESSION, eventual: ReadConsistency.EVENTUAL });
 
 const CONDITIONS: Record<string, check.Check<Condition>> = {
   exists: object({ exists: check.boolean }),

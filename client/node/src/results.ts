@@ -56,7 +56,7 @@ export function keyError({ kind, reason, message, metadata }: KeyError, { reques
 }
 
 /** Decoding would replace the bytes that are not UTF-8. */
-function textOrBytes(data: Buffer): string | Buffer {
+export function textOrBytes(data: Buffer): string | Buffer {
   return isUtf8(data) ? String(data) : data;
 }
 

@@ -78,7 +78,7 @@ export class TableScope {
     // A default that is not known yet may be SESSION.
     const seen = level === ReadConsistency.SESSION || level === undefined ? this.#positions.all(this.connection.routes.clusterId) : undefined;
     // Any replica serves a weaker read, and the primary may be far away.
-    if (key && level === ReadConsistency.STRONG) settings.place = [this.table, key];
+    if (key && (level === ReadConsistency.STRONG || level === ReadConsistency.LEASE)) settings.place = [this.table, key];
     const whole = Object.assign({ table: this.table, header: { requestId: settings.requestId, seen, snapshot } }, reads && reading, request);
     const response = await this.connection.call(method, whole, settings);
     this.#positions.learn(this.connection.routes.clusterId, response.header?.positions ?? []);

@@ -4,6 +4,7 @@ import { RedisError } from './errors.js';
 import type { PreviousValue } from './generated/aitta/v1/kv.js';
 import { KeyLease } from './lease.js';
 import { Election, Lease, lockOptions, type LockOptions } from './lock.js';
+import { Mirror, type MirrorOptions } from './mirror.js';
 import { Reader } from './reader.js';
 import * as requests from './requests.js';
 import * as results from './results.js';
@@ -144,6 +145,18 @@ export class Table extends Reader {
   async watch(options?: WatchOptions): Promise<Watch> {
     check.oneArgument(arguments.length);
     return Watch.open(this.#scope.connection, this.name, watchOptions(options));
+  }
+
+  /**
+   * Keeps the keys of a prefix and their values in memory, and up to date. Resolves when they are listed. Close it at the end.
+   *
+   * The mirror never has a part of a listing, or a part of what a transaction has changed in one partition. So if the prefix has
+   * a whole hash tag, it has all or nothing of each transaction. While no node responds, it keeps its last state. While the table
+   * does not exist, it is empty.
+   */
+  async mirror(options?: MirrorOptions): Promise<Mirror> {
+    check.oneArgument(arguments.length);
+    return Mirror.open(this.#scope.connection, this.name, options);
   }
 
   /**

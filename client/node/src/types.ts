@@ -45,8 +45,11 @@ export interface DeleteResult extends Required<SetResult> {
   existed: boolean;
 }
 
-/** 'session' reads see all that this client has written or read before. See docs/concepts/consistency.md. */
-export type Consistency = 'strong' | 'session' | 'eventual';
+/**
+ * 'lease' reads are 'strong' reads without the majority's confirmation, and can be stale if the primary's clocks stand still.
+ * 'session' reads see all that this client has written or read before. See docs/concepts/consistency.md.
+ */
+export type Consistency = 'strong' | 'lease' | 'session' | 'eventual';
 
 export interface Value {
   value: Buffer;

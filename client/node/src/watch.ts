@@ -5,6 +5,7 @@ import { ClosedError } from './errors.js';
 import { Event_Kind, ValueType, type Event, type WatchResponse } from './generated/aitta/v1/kv.js';
 import { MAX_TIMER_MS } from './lifetime.js';
 import { enumName } from './results.js';
+import { slotOf } from './routes.js';
 import type { CallOptions, Data } from './types.js';
 
 export interface WatchOptions extends CallOptions {
@@ -32,12 +33,28 @@ export interface WatchEvent {
   type?: string;
   /** At most the last Date, in the year 275760. */
   expiresAt?: Date;
-  /** For 'range_deleted'. The range begins at `key`. */
+  /** For 'range_deleted'. The range begins at `key`. Use `affects` to tell whether a key was removed. */
   range?: { to: Buffer; firstSlot: number; lastSlot: number };
   /** For 'fields_changed'. A removed element has no value. With `hasMoreFields`, a change above 3 MiB continues in the next event. */
   collection?: { type: string; command: string; fields: { name: Buffer; value?: Buffer }[]; hasMoreFields: boolean };
   /** For 'patched'. */
   patch?: { length: number; parts: { offset: number; data: Buffer }[] };
+}
+
+/**
+ * Whether the event is about the key, or removes a range with it. Each partition reports a range deletion for its own slots, so
+ * comparing the key with the range's bounds is not enough.
+ */
+export function affects(event: WatchEvent, key: Data): boolean {
+  const bytes = check.bytes(key, 'the key');
+  return event.range ? isInDeletedRange(bytes, event.key, event.range) : event.key.equals(bytes);
+}
+
+/** @internal */
+export function isInDeletedRange(key: Buffer, from: Buffer, { to, firstSlot, lastSlot }: NonNullable<WatchEvent['range']>): boolean {
+  if (key.compare(from) < 0 || (to.length > 0 && key.compare(to) >= 0)) return false;
+  const slot = slotOf(key);
+  return firstSlot <= slot && slot <= lastSlot;
 }
 
 /** @internal */

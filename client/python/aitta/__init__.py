@@ -4,9 +4,11 @@ Keys and values are `bytes`, or `str` for UTF-8. Times are in seconds. Results a
 """
 
 from . import ops
+from ._events import affects
 from ._sync.client import Client
 from ._sync.lease import KeyLease
 from ._sync.lock import Election, Leaders, Lease
+from ._sync.mirror import Mirror
 from ._sync.reader import Scan
 from ._sync.snapshot import Snapshot
 from ._sync.table import Table
@@ -42,6 +44,7 @@ __all__ = [
     "Leaders",
     "Lease",
     "LockTimeoutError",
+    "Mirror",
     "NotFoundError",
     "OutcomeUnknownError",
     "RedisError",
@@ -53,5 +56,6 @@ __all__ = [
     "TransactionContext",
     "UnavailableError",
     "Watch",
+    "affects",
     "ops",
 ]

@@ -100,8 +100,8 @@ def key_range(prefix: Data, tag: Data | None, start: Data, end: Data | None) -> 
 def reading(consistency: str | None, max_staleness: float | None) -> dict[str, Any]:
     """The fields that all reads have."""
     level = "unspecified" if consistency is None else text("consistency", consistency).lower()
-    if consistency is not None and level not in ("strong", "session", "eventual"):
-        raise ValueError(f"consistency must be 'strong', 'session' or 'eventual', not {consistency!r}")
+    if consistency is not None and level not in ("strong", "lease", "session", "eventual"):
+        raise ValueError(f"consistency must be 'strong', 'lease', 'session' or 'eventual', not {consistency!r}")
     bound = 0 if max_staleness is None else millis("max_staleness", max_staleness)
     if max_staleness is not None and bound == 0:
         raise ValueError("max_staleness must be above 0; use consistency='strong' for current data, or None for no bound")

@@ -33,6 +33,8 @@ _CONNECTION_WINDOW = 2**30
 _MAX_CALLS = 256
 # A message begins with a compression flag and its length.
 _PREFIX = 5
+# How much of a GOAWAY's text an error repeats, in bytes.
+_MAX_REASON = 512
 
 # For the responses of proxies.
 _CODE_BY_HTTP_STATUS = {b"401": "UNAUTHENTICATED", b"403": "PERMISSION_DENIED", b"404": "UNIMPLEMENTED"}
@@ -53,7 +55,7 @@ class _H2Connection(H2Connection):
     def _receive_goaway_frame(self, frame: Any) -> tuple[list[Any], list[events.Event]]:
         """h2 would reject all further frames, although the calls that the peer has begun go on (RFC 9113, section 6.8)."""
         event = events.ConnectionTerminated()
-        event.last_stream_id = frame.last_stream_id
+        event.last_stream_id, event.error_code, event.additional_data = frame.last_stream_id, frame.error_code, frame.additional_data
         return [], [event]
 
 
@@ -84,20 +86,23 @@ class Call:
 
 
 class Connection:
-    """Thread-safe. `changed` is set when the node has sent its settings, and when the connection is closed."""
+    """Thread-safe. `changed` is set when the node has sent its settings, and when the connection is closed.
+
+    draining_because: why the connection takes no more calls, such as the reason in the node's GOAWAY.
+    """
 
     def __init__(self, authority: str, has_tls: bool, changed: Signal) -> None:
         # Reentrant, because a failed write closes the connection.
         self.lock = threading.RLock()
         self.closed_because: str | None = None
-        self._is_draining = False
+        self.draining_because: str | None = None
         self._pid = os.getpid()
         self._changed = changed
         self._capacity = 0
         self._calls: dict[int, Call] = {}
-        self._uploads: set[Call] = set()
+        # In the order of their start, so that later uploads cannot keep an earlier one from the connection's window.
+        self._uploads: dict[Call, None] = {}
         self._dropped: deque[Call] = deque()
-        self._unacknowledged = 0
         self._last_received = self._last_used = now()
         self._ping_sent: float | None = None
         self._transport: Transport | None = None
@@ -123,7 +128,10 @@ class Connection:
 
     def is_open(self) -> bool:
         """False also after a GOAWAY, while the last calls complete."""
-        return self.closed_because is None and not self._is_draining
+        return self.closed_because is None and self.draining_because is None
+
+    def why_no_room(self) -> str:
+        return self.closed_because or self.draining_because or "the connection is full"
 
     def has_room(self) -> bool:
         return self.is_open() and len(self._calls) < self._capacity
@@ -155,6 +163,8 @@ class Connection:
                 self._calls[call.stream_id] = call
                 self._h2.send_headers(call.stream_id, headers)
                 self._upload(call)
+                if call.stream_id == H2Connection.HIGHEST_ALLOWED_STREAM_ID:
+                    self.draining_because = "the connection has used all its stream ids"
                 self._flush()
             except H2Error as error:
                 self.close(repr(error))
@@ -190,7 +200,8 @@ class Connection:
         with self.lock:
             if self.closed_because is not None:
                 return
-            self.closed_because = reason
+            # After a GOAWAY, the socket's error says less than the node's reason.
+            self.closed_because = reason = self.draining_because or reason
             for call in list(self._calls.values()):
                 self._end(call, Failure("UNAVAILABLE", reason))
             self._changed.set()
@@ -238,19 +249,17 @@ class Connection:
         for event in received:
             if isinstance(event, events.DataReceived) and (call := self._calls.get(event.stream_id)):
                 self._acknowledge(call)
-        if self._unacknowledged >= _CONNECTION_WINDOW // 2:
-            self._h2.increment_flow_control_window(self._unacknowledged)
-            self._unacknowledged = 0
+        # h2's count also has the data of cancelled calls, for which there are no events (RFC 9113, section 6.9).
+        if (window := self._h2.inbound_flow_control_window) <= _CONNECTION_WINDOW // 2:
+            self._h2.increment_flow_control_window(_CONNECTION_WINDOW - window)
         for call in list(self._uploads):
             self._upload(call)
 
     def _handle(self, event: events.Event) -> None:
         call = self._calls.get(getattr(event, "stream_id", 0))
-        if isinstance(event, events.DataReceived):
-            self._unacknowledged += event.flow_controlled_length
-            if call:
-                call.unacknowledged += event.flow_controlled_length
-                call.receive(event.data)
+        if isinstance(event, events.DataReceived) and call:
+            call.unacknowledged += event.flow_controlled_length
+            call.receive(event.data)
         elif isinstance(event, (events.ResponseReceived, events.TrailersReceived)) and call:
             headers = dict(event.headers)
             if b"grpc-status" in headers:
@@ -266,17 +275,18 @@ class Connection:
             self._capacity = min(_MAX_CALLS, self._h2.remote_settings.max_concurrent_streams)
             self._changed.set()
         elif isinstance(event, events.ConnectionTerminated):
+            self.draining_because = reason = _reason_in(event)
             for unread in [call for number, call in self._calls.items() if number > (event.last_stream_id or 0)]:
-                self._end(unread, Failure("UNAVAILABLE", "the node has closed the connection", was_sent=False))
-            self._is_draining = True
+                self._end(unread, Failure("UNAVAILABLE", reason, was_sent=False))
 
     def _upload(self, call: Call) -> None:
-        self._uploads.add(call)
-        while size := min(len(call.unsent), self._h2.local_flow_control_window(call.stream_id), self._h2.max_outbound_frame_size):
+        self._uploads[call] = None
+        # A window is negative if the peer's settings have shrunk it below what was already sent (RFC 9113, section 6.9.2).
+        while (size := min(len(call.unsent), self._h2.local_flow_control_window(call.stream_id), self._h2.max_outbound_frame_size)) > 0:
             self._h2.send_data(call.stream_id, bytes(call.unsent[:size]), end_stream=size == len(call.unsent))
             call.unsent = call.unsent[size:]
         if not call.unsent:
-            self._uploads.remove(call)
+            del self._uploads[call]
 
     def _acknowledge(self, call: Call) -> bool:
         is_due = call.unacknowledged >= _STREAM_WINDOW // 2 and not call.messages and not call.has_ended
@@ -287,7 +297,7 @@ class Connection:
 
     def _end(self, call: Call, failure: Failure | None) -> None:
         if self._calls.pop(call.stream_id, None):
-            self._uploads.discard(call)
+            self._uploads.pop(call, None)
             self._last_used = now()
             call.end(failure)
             # h2 raises this if the node has already closed the stream, or the connection.
@@ -297,8 +307,17 @@ class Connection:
     def _flush(self) -> None:
         if self._transport and self.closed_because is None and (data := self._h2.data_to_send()):
             self._transport.write(data)
-        if self._is_draining and self.is_idle():
-            self.close("the node has closed the connection")
+        if self.draining_because and self.is_idle():
+            self.close(self.draining_because)
+
+
+def _reason_in(goaway: events.ConnectionTerminated) -> str:
+    reason = "the node has closed the connection"
+    if goaway.error_code:
+        reason += " with " + next((code.name for code in ErrorCodes if code == goaway.error_code), f"the error {goaway.error_code}")
+    # The debug data can be any bytes.
+    text = "".join(filter(str.isprintable, (goaway.additional_data or b"")[:_MAX_REASON].decode(errors="replace")))
+    return f"{reason}: {text}" if text else reason
 
 
 def _failure_in(trailers: dict[bytes, bytes]) -> Failure | None:

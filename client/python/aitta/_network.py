@@ -2,17 +2,21 @@
 
 import base64
 import ipaddress
+import logging
 import os
 import random
 import re
 import socket
 import ssl
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
+from functools import cache
 from typing import NamedTuple
-from urllib.parse import unquote, urlsplit
+from urllib.parse import SplitResult, unquote, urlsplit
 
 from ._arguments import flag, text
+
+_log = logging.getLogger("aitta")
 
 CONNECT_TIMEOUT = 5.0
 _MAX_PROXY_RESPONSE = 2**14
@@ -94,8 +98,15 @@ class Network:
 
     def dial(self, endpoint: Endpoint) -> socket.socket:
         """Blocks. Resolves the name anew each time, and raises OSError."""
-        proxy = None if self._is_confined_to_loopback else _proxy_for(endpoint)
-        connection = _tunnel(proxy, endpoint) if proxy else _connect(endpoint)
+        variable = None if self._is_confined_to_loopback else _proxy_variable_for(endpoint)
+        proxy = _http_proxy(variable, os.environ[variable]) if variable else None
+        try:
+            connection = _tunnel(proxy, endpoint) if proxy else _connect(endpoint)
+        except OSError as error:
+            if not variable:
+                raise
+            route = f"through the proxy in {variable}" if proxy else f"without the proxy in {variable}, which is no http:// URL"
+            raise OSError(f"{error} ({route})") from error
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return connection
 
@@ -134,29 +145,39 @@ def _connect(endpoint: Endpoint) -> socket.socket:
     raise failure
 
 
-def _proxy_for(endpoint: Endpoint) -> str | None:
-    """Reads the variables that gRPC's libraries read."""
+def _proxy_variable_for(endpoint: Endpoint) -> str | None:
+    """The name of the variable that sets a proxy. Reads the variables that gRPC's libraries read."""
 
     def first(*names: str) -> str:
-        return next((os.environ[name] for name in names if name in os.environ), "")
+        return next((name for name in names if name in os.environ), "")
 
     host = endpoint.host.lower()
-    for entry in first("no_grpc_proxy", "no_proxy", "NO_PROXY").lower().replace(",", " ").split():
+    for entry in os.environ.get(first("no_grpc_proxy", "no_proxy", "NO_PROXY"), "").lower().replace(",", " ").split():
         if entry in ("*", str(endpoint).lower()) or f".{host}".endswith("." + entry.lstrip("*.")) or endpoint.is_in(entry):
             return None
-    return first("grpc_proxy", "https_proxy", "http_proxy")
+    variable = first("grpc_proxy", "https_proxy", "http_proxy")
+    return variable if os.environ.get(variable) else None
 
 
-def _tunnel(proxy: str, endpoint: Endpoint) -> socket.socket:
-    url = urlsplit(proxy if "://" in proxy else "http://" + proxy)
-    if url.scheme != "http" or not url.hostname:
-        raise OSError("the proxy in grpc_proxy, https_proxy or http_proxy is no http:// URL")
+@cache
+def _http_proxy(variable: str, value: str) -> SplitResult | None:
+    """Like gRPC's libraries, ignores a proxy of another kind, such as socks5://, which is set for other programs. Warns once."""
+    with suppress(ValueError):  # A malformed host or port.
+        url = urlsplit(value if "://" in value else "http://" + value)
+        if url.scheme == "http" and url.hostname and url.port != 0:
+            return url
+    # The value may have a password.
+    _log.warning("The proxy in %s is no http:// URL, so the client connects to the nodes directly.", variable)
+    return None
+
+
+def _tunnel(url: SplitResult, endpoint: Endpoint) -> socket.socket:
     request = f"CONNECT {endpoint} HTTP/1.1\r\nHost: {endpoint}\r\n"
     if url.username:
         user = f"{unquote(url.username)}:{unquote(url.password or '')}"
         request += f"Proxy-Authorization: Basic {base64.b64encode(user.encode()).decode()}\r\n"
     with ExitStack() as on_failure:
-        connection = on_failure.enter_context(_connect(Endpoint(url.hostname, url.port or 80)))
+        connection = on_failure.enter_context(_connect(Endpoint(str(url.hostname), url.port or 80)))
         connection.sendall(f"{request}\r\n".encode())
         # Byte by byte. A buffered reader, such as that of http.client, would also take the node's first frame.
         response = b""

@@ -3,10 +3,11 @@
 from ._aio.client import Client
 from ._aio.lease import KeyLease
 from ._aio.lock import Election, Leaders, Lease
+from ._aio.mirror import Mirror
 from ._aio.reader import Scan
 from ._aio.snapshot import Snapshot
 from ._aio.table import Table
 from ._aio.transaction import TransactionContext
 from ._aio.watch import Watch
 
-__all__ = ["Client", "Election", "KeyLease", "Leaders", "Lease", "Scan", "Snapshot", "Table", "TransactionContext", "Watch"]
+__all__ = ["Client", "Election", "KeyLease", "Leaders", "Lease", "Mirror", "Scan", "Snapshot", "Table", "TransactionContext", "Watch"]

@@ -59,11 +59,12 @@ class Client:
         self,
         name: str = "default",
         *,
-        consistency: Literal["strong", "session", "eventual"] | None = None,
+        consistency: Literal["strong", "lease", "session", "eventual"] | None = None,
         max_staleness: float | None = None,
     ) -> Table:
         """Reads have the table's default consistency unless one is given.
 
+        Lease reads are strong reads without the majority's confirmation, and can be stale if the primary's clocks stand still.
         Session reads see all that this client has written or read before. `max_staleness` bounds eventual reads.
         """
         return Table(self._cluster, text("the table's name", name), reading(consistency, max_staleness))

@@ -2,6 +2,7 @@
 
 import logging
 import math
+import ssl
 import threading
 from collections.abc import Sequence
 from functools import partial
@@ -39,7 +40,7 @@ class Attempt:
 
     def start(self, authorization: bytes | None, timeout: float | None) -> None:
         if not self._connection.start(self._call, self._method.path, authorization, timeout):
-            raise Failure("UNAVAILABLE", self._connection.closed_because or "the connection is full", was_sent=False)
+            raise Failure("UNAVAILABLE", self._connection.why_no_room(), was_sent=False)
 
     async def receive(self, deadline: float) -> Any:
         """The next response; None at the deadline. Raises Failure, or EOFError if the node has ended the call."""
@@ -171,11 +172,19 @@ class Node:
         network, settled = self._network, runtime.Event()
         connection = Connection(str(Endpoint(name.encode("idna").decode(), endpoint.port)), network.tls is not None, settled)
         try:
-            await runtime.connect(connection, partial(network.dial, endpoint), network.tls, name)
+            try:
+                await runtime.connect(connection, partial(network.dial, endpoint), network.tls, name)
+            except (ssl.SSLEOFError, ConnectionResetError) as error:
+                # With TLS, a node cannot give a reason before the handshake.
+                raise OSError(f"{error!r} (the node may be at its limit of connections, or not use TLS)") from error
             await settled.wait(CONNECT_TIMEOUT)
-            if not connection.has_room():
-                reason = connection.closed_because or "no response"
-                raise OSError(f"{reason} (check that this is the gRPC port, and that both sides use TLS or neither)")
+            # A node that is at its limit of connections sends its settings and a GOAWAY together. The lock waits for both.
+            with connection.lock:
+                if connection.draining_because:
+                    raise OSError(connection.draining_because)
+                if not connection.has_room():
+                    advice = "check that this is the gRPC port, and that both sides use TLS or neither"
+                    raise OSError(f"{connection.closed_because or 'no response'} ({advice})")
             if self.cluster_id is not None:
                 check = Attempt(connection, HEALTH_CHECK, StringValue(value="cluster/" + self.cluster_id))
                 check.start(None, CONNECT_TIMEOUT)

@@ -13,6 +13,7 @@ from ..v1 import kv_pb2 as kv
 from .cluster import Write
 from .lease import KeyLease, grant
 from .lock import Election, Lease, hold
+from .mirror import Mirror, mirroring
 from .reader import Reader
 from .snapshot import Snapshot, take_snapshot
 from .transaction import TransactionContext, transact
@@ -195,6 +196,15 @@ class Table(Reader):
             following events are exactly the changes after that listing.
         """
         return watching(self._cluster, kv.WatchRequest(table=self.name, token=token, list=flag("list", list)), key, prefix)
+
+    def mirror(self, *, prefix: Data = b"") -> AbstractAsyncContextManager[Mirror]:
+        """Keeps the keys of a prefix and their values in memory, and up to date. The block begins when they are listed.
+
+        The mirror never has a part of a listing, or a part of what a transaction has changed in one partition. So if the
+        prefix has a whole hash tag, it has all or nothing of each transaction. While no node responds, it keeps its last
+        state. While the table does not exist, it is empty.
+        """
+        return mirroring(self._cluster, self.name, encode(prefix))
 
     def lease(self, duration: float = 10) -> AbstractAsyncContextManager[KeyLease]:
         """Keeps a lease alive during the block, and then revokes it, which removes the keys that were written with it.

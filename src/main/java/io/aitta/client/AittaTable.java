@@ -102,6 +102,21 @@ public final class AittaTable extends TableReader {
         return new ChangeFeed(scope.table(), target, token, scope.calls());
     }
 
+    /**
+     * Keeps the keys with this prefix and their values in memory, and up to date. Blocks until they are listed. Close the
+     * mirror after use.
+     *
+     * @throws AittaException if the watch is rejected, or if no keys arrive within the table's deadline
+     */
+    public Mirror mirror(ByteString prefix) {
+        return Mirror.open(scope, prefix);
+    }
+
+    /** Mirrors the keys that start with this text. See {@link #mirror(ByteString)}. */
+    public Mirror mirror(String prefix) {
+        return mirror(utf8(prefix));
+    }
+
     /** Returns the distributed lock that is stored under this key. */
     public Mutex mutex(String name) {
         return new Mutex(scope, utf8(name), Mutex.DEFAULT_LEASE, "");

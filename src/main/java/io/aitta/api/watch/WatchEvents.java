@@ -169,7 +169,9 @@ final class WatchEvents {
                     .setOffset(Chunks.offsetOf(chunk.getName()))
                     .setData(chunk.getValue());
         }
-        return event.setKind(Event.Kind.KIND_PATCHED).setLength(Chunks.lengthIn(change.getValue()));
+        return event.setKind(Event.Kind.KIND_PATCHED)
+                .setLength(Chunks.lengthIn(change.getValue()))
+                .setIsLargeBitmap(Chunks.isLargeBitmap(change.getValue()));
     }
 
     private static Event.Kind kind(Change.Kind kind) {

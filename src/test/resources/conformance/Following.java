@@ -8,8 +8,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * The Java client resolves a list of names again, and honours the JVM's exceptions from its proxy. Both are settings of a
- * whole JVM. The argument is the port of a node, and the property jdk.net.hosts.file names a file to write.
+ * The Java client resolves a list of names again, honours the JVM's exceptions from its proxy, and ignores a SOCKS proxy. These
+ * are settings of a whole JVM. The argument is the port of a node, and the property jdk.net.hosts.file names a file to write.
  */
 class Following {
     public static void main(String[] args) throws Exception {
@@ -36,6 +36,13 @@ class Following {
             proxy.configureBlocking(false);
             if (proxy.accept() != null) {
                 throw new AssertionError("the client has used the proxy");
+            }
+            System.clearProperty("https.proxyHost");
+            System.clearProperty("http.nonProxyHosts");
+            System.setProperty("socksProxyHost", "127.0.0.1");
+            System.setProperty("socksProxyPort", "" + proxy.socket().getLocalPort());
+            try (var other = AittaClient.builder().endpoints("n1.test:" + args[0]).build()) {
+                other.table("default").withDeadline(Duration.ofMinutes(1)).exists("k").await();
             }
         }
     }

@@ -5,12 +5,14 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createTcpServer } from 'node:net';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';
 import { connect, OutcomeUnknownError } from 'aitta-client';
 import { AdminDefinition, NodeState, Role } from './node_modules/aitta-client/dist/generated/aitta/v1/admin.js';
-import { KeyError_Kind, KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
+import { Event_Kind, KeyError_Kind, KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
 import { LockingDefinition } from './node_modules/aitta-client/dist/generated/aitta/v1/lock.js';
 import { ErrorInfo } from './node_modules/aitta-client/dist/generated/google/rpc/error_details.js';
 import { Status } from './node_modules/aitta-client/dist/generated/google/rpc/status.js';
@@ -26,10 +28,10 @@ dns.promises.lookup = async (name) => {
   return [{ address: hosts.get(name), family: 4 }];
 };
 
-/** A node whose `handlers` respond, and that records the `requests` and `tokens` that it gets. */
+/** A node whose `handlers` respond, and that records the `requests`, `tokens` and `watches` that it gets. */
 async function startNode(t, cluster, at = '127.0.0.1:0') {
   const server = new grpc.Server();
-  const node = { requests: [], tokens: new Set(), probes: 0, stop: () => server.forceShutdown() };
+  const node = { requests: [], tokens: new Set(), watches: [], probes: 0, stop: () => server.forceShutdown() };
   node.handlers = { getTopology: () => cluster, listNodes: () => cluster, acquire: () => ({ acquired: true, ifHeld: {} }), renew: () => ({ held: true }) };
   const serve = (path, decode, respond) => {
     const handle = (call, done) => {
@@ -47,6 +49,10 @@ async function startNode(t, cluster, at = '127.0.0.1:0') {
       });
     }
   }
+  const { requestType, responseType } = KvDefinition.methods.watch;
+  const encode = (response) => Buffer.from(responseType.encode(responseType.fromPartial(response)).finish());
+  server.unregister('/aitta.v1.Kv/Watch');
+  server.register('/aitta.v1.Kv/Watch', (call) => node.watches.push(call), encode, requestType.decode, 'serverStream');
   serve('/grpc.health.v1.Health/Check', (bytes) => String(bytes.subarray(2)), (service) => {
     node.probes++;
     return service === `cluster/${cluster.clusterId}` ? [] : fail(grpc.status.NOT_FOUND);
@@ -56,14 +62,18 @@ async function startNode(t, cluster, at = '127.0.0.1:0') {
   return Object.assign(node, { port, address: at.replace(/\d+$/, port) });
 }
 
-/** Only the error of a node has a reason. */
 function fail(code, reason) {
+  throw errorOf(code, reason);
+}
+
+/** Only the error of a node has a reason. */
+function errorOf(code, reason) {
   const metadata = new grpc.Metadata();
   if (reason) {
     const details = [{ typeUrl: 'type.googleapis.com/google.rpc.ErrorInfo', value: ErrorInfo.encode(ErrorInfo.create({ reason })).finish() }];
     metadata.set('grpc-status-details-bin', Buffer.from(Status.encode(Status.create({ code, details })).finish()));
   }
-  throw Object.assign(new Error('the mock fails'), { code, metadata });
+  return Object.assign(new Error('the mock fails'), { code, metadata });
 }
 
 const newCluster = (clusterId = 'ours') => ({ clusterId, epoch: 1, nodes: [] });
@@ -268,6 +278,91 @@ describe('a client', { concurrency: true }, () => {
     deepEqual([lease.signal.reason.name, lease.held, requestsOf(node, 'keepAlive').length], ['LeaseLostError', false, 1]);
   });
 
+  it('mirrors no part of a listing or a transaction', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    const end = { kind: Event_Kind.END_OF_LISTING };
+    const listed = (key) => ({ kind: Event_Kind.LISTED, key: Buffer.from(key) });
+    const send = (token, ...events) => node.watches.at(-1).write({ token: Buffer.from(token), events });
+    const nextToken = async (cause) => {
+      const count = node.watches.length;
+      cause();
+      await until(t, () => node.watches.length > count);
+      return String(node.watches.at(-1).request.token);
+    };
+    const failWatch = (code, reason) => node.watches.at(-1).emit('error', errorOf(code, reason));
+    const tokenAfter = (code, reason) => nextToken(() => failWatch(code, reason));
+
+    const opening = (await clientOf(t, node.address)).table().mirror();
+    await until(t, () => node.watches.length > 0);
+    send('1', listed('a'), end);
+    using mirror = await opening;
+    const first = mirror.state;
+    send('', { kind: Event_Kind.DELETE, key: Buffer.from('a') });
+    equal(await tokenAfter(grpc.status.UNAVAILABLE), '1');
+    send('2');
+    // A restore has replaced the table.
+    equal(await tokenAfter(grpc.status.NOT_FOUND, 'TABLE_NOT_FOUND'), '');
+    send('3', listed('lost'));
+    equal(await tokenAfter(grpc.status.FAILED_PRECONDITION, 'TOKEN_EXPIRED'), '');
+    send('4', listed('b'));
+    equal(await tokenAfter(grpc.status.UNAVAILABLE), '4');
+    deepEqual([mirror.state === first, [...first.keys()], mirror.error.reason], [true, ['a'], 'TOKEN_EXPIRED']);
+    send('5', end);
+    const second = await mirror.waitForChange(first);
+    deepEqual([[...second.keys()], mirror.error], [['b'], undefined]);
+    equal(await nextToken(() => send('6', { kind: 99 })), '');
+    failWatch(grpc.status.PERMISSION_DENIED, 'PERMISSION_DENIED');
+    await rejects(mirror.waitForChange(second), { name: 'AccessDeniedError' });
+  });
+
+  it('sends a lease read to the primary', LIMIT, async (t) => {
+    const cluster = newCluster();
+    const [given, primary] = [await startNode(t, cluster), await startNode(t, cluster)];
+    advertise(cluster, given, primary);
+    Object.assign(cluster, {
+      tables: [{ name: 'default' }],
+      partitions: [{ table: 'default', lastSlot: 16_383, replicas: [{ node: primary.address, role: Role.PRIMARY }] }],
+    });
+    const table = (await clientOf(t, given.address)).table('default', { consistency: 'lease' });
+    await until(t, async () => (await servedBy(table)) === primary.address);
+    equal(requestsOf(primary, 'get')[0].consistency, ReadConsistency.LEASE);
+  });
+
+  it('lets a node send megabytes ahead', LIMIT, async (t) => {
+    const server = createHttp2Server();
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => server.close());
+    const read = (await clientOf(t, `127.0.0.1:${server.address().port}`)).table().get('k');
+    const [stream] = await once(server, 'stream');
+    await until(t, () => stream.session.state.remoteWindowSize >= 2 ** 20);
+    ok(stream.session.remoteSettings.initialWindowSize >= 2 ** 20);
+    stream.respond({ ':status': 200, 'grpc-status': grpc.status.NOT_FOUND }, { endStream: true });
+    await rejects(read, { name: 'NotFoundError' });
+  });
+
+  it('keeps a connection on which data arrives but no response to a ping, and leaves a silent one', LIMIT, async (t) => {
+    // An empty SETTINGS frame, and a WINDOW_UPDATE of one byte.
+    const [settings, windowUpdate] = ['000000040000000000', '00000408000000000000000001'].map((hex) => Buffer.from(hex, 'hex'));
+    const accept = async () => {
+      const server = createTcpServer();
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      t.after(() => server.close());
+      const client = await clientOf(t, `127.0.0.1:${server.address().port}`);
+      const ended = rejects(client.table().get('k'), { name: 'ClosedError' });
+      const [socket] = await once(server, 'connection');
+      socket.on('error', () => {}).resume().write(settings);
+      t.after(() => (socket.destroy(), ended));
+      return socket;
+    };
+    const busy = await accept();
+    const timer = setInterval(() => busy.write(windowUpdate), 500);
+    t.after(() => clearInterval(timer));
+    await sleep(1_000);
+    const silent = await accept();
+    await until(t, () => silent.destroyed);
+    ok(!busy.destroyed);
+  });
+
   it('sends the newest positions of the newest table in a session read', LIMIT, async (t) => {
     const node = await startNode(t, newCluster());
     const client = await clientOf(t, node.address);
@@ -293,5 +388,11 @@ describe('with a proxy in the environment, a client', () => {
     equal(await servedBy(table), node.address);
     await until(t, () => asked.size > 0);
     deepEqual([...asked], ['remote.test:7400']);
+  });
+
+  it('ignores a proxy of another kind', LIMIT, async (t) => {
+    Object.assign(process.env, { grpc_proxy: 'socks5://proxy.test:1080', no_grpc_proxy: '', no_proxy: '' });
+    const node = await startNode(t, newCluster());
+    equal(await servedBy((await clientOf(t, node.address)).table()), node.address);
   });
 });

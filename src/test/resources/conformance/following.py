@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import queue
 import socket
 import threading
 import time
@@ -16,6 +17,7 @@ from unittest import mock
 import aitta
 import aitta.aio
 import grpc
+from aitta._grpc import Call, Connection
 from aitta._routes import slot
 from aitta.v1 import admin_pb2 as admin
 from aitta.v1 import kv_pb2 as kv
@@ -23,6 +25,7 @@ from aitta.v1 import lock_pb2 as locking
 from google.protobuf.json_format import ParseDict
 from google.protobuf.wrappers_pb2 import StringValue
 from google.rpc import error_details_pb2, status_pb2
+from hyperframe import frame as frames
 
 VECTORS = json.loads(Path(__file__).with_name("routing.json").read_text(encoding="utf-8"))
 TOKEN = {"token": "secret", "allow_plaintext_credentials": True}
@@ -32,12 +35,13 @@ class MockNode(grpc.GenericRpcHandler):
     """Responds to a write with its port as the version. `failures` has the status codes for the next calls of Kv and Admin.
 
     A handler returns a response, or the ErrorInfo of an internal error. `peers` has the client's addresses, by method.
+    A watch puts its token into `tokens`, and sends the responses in `feed`. A status code with a reason there ends it.
     """
 
     def __init__(self, topology):
         self.topology, self.failures, self.requests, self.has_seen_token = topology, [], [], False
         self.handlers = {"Acquire": lambda: locking.AcquireResponse(acquired=True), "Renew": lambda: locking.RenewResponse(held=True)}
-        self.peers = defaultdict(list)
+        self.peers, self.tokens, self.feed = defaultdict(list), queue.Queue(), queue.Queue()
         # By default, the server closes an idle connection for its pings.
         self.server = grpc.server(ThreadPoolExecutor(4), [self], options=[("grpc.http2.max_ping_strikes", 0)])
         self.port = self.server.add_insecure_port("127.0.0.1:0")
@@ -46,7 +50,15 @@ class MockNode(grpc.GenericRpcHandler):
     def service(self, details):
         self.has_seen_token |= "authorization" in dict(details.invocation_metadata)
         method = details.method.rpartition("/")[2]
+        if method == "Watch":
+            return grpc.unary_stream_rpc_method_handler(self.watch, kv.WatchRequest.FromString, kv.WatchResponse.SerializeToString)
         return grpc.unary_unary_rpc_method_handler(lambda request, context: self.respond(method, request, context))
+
+    def watch(self, request, context):
+        self.tokens.put(request.token)
+        while isinstance(response := self.feed.get(timeout=60), kv.WatchResponse):
+            yield response
+        fail(context, response[0], error_details_pb2.ErrorInfo(reason=response[1]))
 
     def respond(self, method, request, context):
         if method == "GetTopology":
@@ -61,13 +73,17 @@ class MockNode(grpc.GenericRpcHandler):
             context.abort(self.failures.pop(0), "planned")
         if method in self.handlers:
             if isinstance(response := self.handlers[method](), error_details_pb2.ErrorInfo):
-                status = status_pb2.Status(code=grpc.StatusCode.INTERNAL.value[0], message="planned")
-                status.details.add().Pack(response)
-                context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
-                context.abort(grpc.StatusCode.INTERNAL, status.message)
+                fail(context, grpc.StatusCode.INTERNAL, response)
             return response.SerializeToString()
         header = kv.ResponseHeader(epoch=self.topology.epoch, positions=[kv.Position(partition=3, index=41, table_epoch=1)])
         return (kv.SetResponse(header=header, version=self.port) if method == "Set" else kv.GetResponse()).SerializeToString()
+
+
+def fail(context, code, info):
+    status = status_pb2.Status(code=code.value[0], message="planned")
+    status.details.add().Pack(info)
+    context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
+    context.abort(code, status.message)
 
 
 def topology(*names, epoch=1, cluster="ours"):
@@ -208,6 +224,97 @@ class Following(unittest.TestCase):
         threading.Thread(target=tunnel, daemon=True).start()
         self.assertEqual(self.served_by(self.table("n3.indirect.test:1")), "hidden")
         self.assertRegex(asked[0], rb"(?s)^CONNECT n3.indirect.test:1 .*Basic YW5uOnB3")
+
+    def test_a_proxy_of_another_kind_is_ignored_with_a_warning_and_errors_name_the_variable(self):
+        os.environ.update(https_proxy="socks5://ann:secret@proxy.test:1080")
+        self.start("n1.test:1", admin.Topology())
+        with self.assertLogs("aitta", "WARNING") as logs:
+            self.assertEqual(self.served_by(self.table("n1.test:1")), "n1.test:1")
+        self.assertEqual([("https_proxy" in line, "secret" in line) for line in logs.output], [(True, False)])
+        self.until_a_read_fails_with("dead.test:1", "without the proxy in https_proxy")
+        os.environ.update(grpc_proxy="http://proxy.test:3128")
+        self.until_a_read_fails_with("n1.test:1", "through the proxy in grpc_proxy")
+
+    def until_a_read_fails_with(self, endpoint, text):
+        def has_text():
+            with self.assertRaises(aitta.UnavailableError) as failed:
+                client.table().get("k")
+            return text in str(failed.exception)
+
+        with aitta.Client(endpoint, timeout=0.2) as client:
+            self.until(has_text)
+
+    def test_an_error_has_the_reason_of_a_node_that_rejects_connections(self):
+        full = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+
+        def reject():
+            with suppress(OSError):  # The test has closed the socket.
+                while True:
+                    with full.accept()[0] as rejected, suppress(ConnectionError):
+                        rejected.sendall(frames.SettingsFrame().serialize() + frames.GoAwayFrame(additional_data=b"at its\n limit").serialize())
+                        while rejected.recv(65536):
+                            pass
+
+        threading.Thread(target=reject, daemon=True).start()
+        self.until_a_read_fails_with(f"127.0.0.1:{full.getsockname()[1]}", "the node has closed the connection: at its limit")
+
+    def test_an_upload_waits_while_its_window_is_negative(self):
+        sent = bytearray()
+        connection, call = Connection("n1.test:1", False, threading.Event()), Call(bytes(100_000), threading.Event())
+        connection.begin(mock.Mock(write=sent.extend))
+        connection.receive(frames.SettingsFrame().serialize() + frames.WindowUpdateFrame(0, 2**20).serialize())
+        connection.start(call, b"/Set", None, None)
+        connection.receive(frames.SettingsFrame(settings={frames.SettingsFrame.INITIAL_WINDOW_SIZE: 65_000}).serialize())
+        self.assertEqual((connection.closed_because, len(call.unsent)), (None, 100_005 - 65_535))
+        connection.receive(frames.WindowUpdateFrame(call.stream_id, 40_000).serialize())
+        self.assertEqual((connection.closed_because, len(call.unsent)), (None, 0))
+
+    def test_a_call_completes_on_a_connection_that_has_used_all_stream_ids(self):
+        connection, call = Connection("n1.test:1", False, threading.Event()), Call(b"", threading.Event())
+        connection.begin(mock.Mock())
+        connection.receive(frames.SettingsFrame().serialize())
+        connection._h2.highest_outbound_stream_id = 2**31 - 3
+        started = [connection.start(each, b"/Get", None, None) for each in (call, Call(b"", threading.Event()))]
+        self.assertEqual((started, call.has_ended), ([True, False], False))
+
+    def test_a_mirror_has_no_part_of_a_listing_or_a_transaction(self):
+        node = self.start("n1.test:1", admin.Topology())
+        broken, end = (grpc.StatusCode.UNAVAILABLE, ""), {"kind": "KIND_END_OF_LISTING"}
+
+        def send(token, *events):
+            node.feed.put(kv.WatchResponse(token=token, events=events))
+
+        def token_after(failure):
+            node.feed.put(failure)
+            return node.tokens.get(timeout=60)
+
+        send(b"1", {"kind": "KIND_LISTED", "key": b"a"}, end)
+        with self.table("n1.test:1").mirror() as mirror:
+            first = mirror.state
+            self.assertEqual((first, node.tokens.get()), ({b"a": b""}, b""))
+            send(b"", {"kind": "KIND_DELETE", "key": b"a"})
+            self.assertEqual(token_after(broken), b"1")
+            send(b"2")
+            # A restore has replaced the table.
+            self.assertEqual(token_after((grpc.StatusCode.NOT_FOUND, "TABLE_NOT_FOUND")), b"")
+            send(b"3", {"kind": "KIND_LISTED", "key": b"lost"})
+            self.assertEqual(token_after((grpc.StatusCode.FAILED_PRECONDITION, "TOKEN_EXPIRED")), b"")
+            send(b"4", {"kind": "KIND_LISTED", "key": b"b"})
+            self.assertEqual((token_after(broken), mirror.state is first, mirror.error.reason), (b"4", True, "TOKEN_EXPIRED"))
+            send(b"5", end)
+            second = mirror.wait_for_change(first, 60)
+            self.assertEqual((second, mirror.error), ({b"b": b""}, None))
+            send(b"6", {"kind": 99})
+            self.assertEqual(node.tokens.get(timeout=60), b"")
+            for _ in range(2):  # The handler of the abandoned stream takes one.
+                node.feed.put((grpc.StatusCode.PERMISSION_DENIED, "PERMISSION_DENIED"))
+            self.assertRaises(aitta.AccessDeniedError, mirror.wait_for_change, second, 60)
+
+    def test_a_lease_read_names_its_level(self):
+        node = self.start("n1.test:1", admin.Topology())
+        with aitta.Client("n1.test:1", timeout=60) as client:
+            client.table(consistency="lease").get("k")
+        self.assertEqual(kv.GetRequest.FromString(node.requests[0]).consistency, kv.READ_CONSISTENCY_LEASE)
 
     def test_a_write_is_repeated_unchanged_and_a_later_rejection_proves_nothing(self):
         node = self.start("n1.test:1", admin.Topology())

@@ -1,7 +1,8 @@
-// Snapshots, ranges, transactions as functions, leases and listings in the Node.js package. The argument is a node's endpoint.
+// Snapshots, ranges, transactions as functions, leases, listings and mirrors in the Node.js package. The argument is a node's endpoint.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
-import { ClosedError, ConflictError, connect, LeaseLostError } from 'aitta-client';
+import { isDeepStrictEqual } from 'node:util';
+import { affects, ClosedError, ConflictError, connect, LeaseLostError } from 'aitta-client';
 
 const NODE = process.argv[2];
 const client = await connect(NODE, { timeoutMs: 120_000 });
@@ -202,4 +203,69 @@ test('a listing is followed by the changes with their previous values', async ()
     ['delete', '{w}b', '', '{w}b', false],
   ]);
   equal(events[0].type, 'string');
+});
+
+async function awaitSameKeys(mirror, mirrored = table) {
+  await mirrored.increment('m/step');
+  const stored = async () => new Map(await Array.fromAsync(mirrored.scan({ prefix: 'm/' }), ({ key, value }) => [String(key), value]));
+  for (let state; !isDeepStrictEqual((state = mirror.state), await stored()); ) await mirror.waitForChange(state, 100);
+}
+
+test('a mirror has what a scan returns after each kind of change', { timeout: 120_000 }, async () => {
+  await fill('other', ...Array.from({ length: 40 }, (_, i) => `m/a${i}`));
+  await table.execute(['SETBIT', 'm/bitmap', 200_000_000, 1]);
+  using mirror = await table.mirror({ prefix: 'm/' });
+  const first = mirror.state;
+  const commands = 'SET m/a1 new,DEL m/a2,PEXPIRE m/a3 1,EXPIRE m/a4 3600,HSET m/hash field value,RENAME m/hash m/a5,';
+  for (const command of `${commands}SETRANGE m/a6 20000 x,APPEND m/a6 y,SETRANGE m/new 30000 x,SETBIT m/bitmap 7 1`.split(',')) {
+    await table.execute(command.split(' '));
+    await awaitSameKeys(mirror);
+  }
+  deepEqual([first.size, String(mirror.get('m/a1')), mirror.get('m/a2')], [41, 'new', null]);
+  const replace = (tx) => {
+    tx.deleteRange({ prefix: 'm/a' });
+    for (let i = 40; i < 80; i++) tx.set(`m/a${i}`, 'new');
+  };
+  for (const change of [() => table.transact(replace), () => table.deleteRange({ prefix: 'm/a5' }), () => table.flush()]) {
+    await change();
+    await awaitSameKeys(mirror);
+  }
+  const states = Array.fromAsync(mirror);
+  mirror.close();
+  deepEqual([...(await states)[0].keys()], ['m/step']);
+  throws(() => mirror.state, ClosedError);
+});
+
+test('a mirror is empty while its table is missing, and follows a new one', { timeout: 120_000 }, async (t) => {
+  await rejects(client.table('node-brief').mirror(), { name: 'NotFoundError' });
+  const brief = await client.createTable('node-brief', { partitions: 1 });
+  t.after(() => client.dropTable(brief.name));
+  await brief.multiSet([[Buffer.of(0xfe), ''], [Buffer.of(0xfd), '']]);
+  using mirror = await brief.mirror();
+  const old = mirror.state;
+  equal(old.size, 2);
+  await client.dropTable(brief.name);
+  deepEqual([(await mirror.waitForChange(old)).size, mirror.error.name], [0, 'NotFoundError']);
+  await client.createTable(brief.name, { partitions: 1 });
+  await awaitSameKeys(mirror, brief);
+  equal(mirror.error, undefined);
+});
+
+test('a signal ends a mirror', async () => {
+  const controller = new AbortController();
+  const mirror = await table.mirror({ signal: controller.signal });
+  const waiting = mirror.waitForChange(mirror.state);
+  controller.abort();
+  await rejects(waiting, { name: 'AbortError' });
+});
+
+test('exactly one event of a range deletion affects each of its keys', async () => {
+  using watch = await table.watch({ list: true });
+  await table.deleteRange({ prefix: 'm/' });
+  const [, ...events] = await take(watch, 5);
+  const names = Array.from({ length: 40 }, (_, i) => `m/${i}`);
+  deepEqual(['m', ...names, 'm0'].map((name) => events.filter((event) => affects(event, name)).length), [0, ...names.map(() => 1), 0]);
+  await fill('a');
+  const set = await watch.poll(Infinity);
+  deepEqual([affects(set, 'a'), affects(set, 'b')], [true, false]);
 });

@@ -1,9 +1,10 @@
-"""Snapshots, ranges, transactions as functions, leases and listings in the Python package. The argument is a node's endpoint.
+"""Snapshots, ranges, transactions as functions, leases, listings and mirrors in the Python package. The argument is a node's endpoint.
 
 The guide metadata.md is beside this file.
 """
 
 import asyncio
+import os
 import random
 import re
 import sys
@@ -11,6 +12,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest import mock
 
 import aitta
 import aitta.aio
@@ -268,6 +270,62 @@ class Watches(Case):
             self.assertEqual(keys([*events, next(watch)]), [*names, "", "last"])
 
 
+class Mirrors(Case):
+    def await_same_keys(self, mirror, mirrored=table):
+        mirrored.increment("m/step")
+        deadline = time.monotonic() + 60
+        while (state := mirror.state) != {entry.key: entry.value for entry in mirrored.scan(prefix="m/")}:
+            self.assertLess(time.monotonic(), deadline)
+            mirror.wait_for_change(state, 0.1)
+
+    def test_a_mirror_has_what_a_scan_returns_after_each_kind_of_change(self):
+        def replace(tx):
+            tx.delete_range(prefix="m/a")
+            for number in range(40, 80):
+                tx.set(f"m/a{number}", "new")
+
+        fill("other", *(f"m/a{number}" for number in range(40)))
+        table.execute("SETBIT", "m/bitmap", 200_000_000, 1)
+        with table.mirror(prefix="m/") as mirror:
+            first = mirror.state
+            commands = "SET m/a1 new, DEL m/a2, PEXPIRE m/a3 1, EXPIRE m/a4 3600, HSET m/hash field value, RENAME m/hash m/a5, "
+            for command in (commands + "SETRANGE m/a6 20000 x, APPEND m/a6 y, SETRANGE m/new 30000 x, SETBIT m/bitmap 7 1").split(","):
+                table.execute(*command.split())
+                self.await_same_keys(mirror)
+            self.assertEqual((len(first), mirror.get("m/a1"), mirror.get("m/a2")), (41, b"new", None))
+            for change in lambda: table.transact(replace), lambda: table.delete_range(prefix="m/a5"), table.flush:
+                change()
+                self.await_same_keys(mirror)
+        self.assertEqual(list(mirror), [])
+        self.assertRaises(aitta.ClosedError, mirror.get, "m/a1")
+
+    def test_a_mirror_is_empty_while_its_table_is_missing_and_follows_a_new_one(self):
+        self.assertRaises(aitta.NotFoundError, client.table("python-brief").mirror().__enter__)
+        brief = client.create_table("python-brief", partitions=1)
+        self.addCleanup(client.drop_table, brief.name)
+        brief.set("m/old", "")
+        with brief.mirror() as mirror:
+            old = mirror.state
+            client.drop_table(brief.name)
+            self.assertEqual((mirror.wait_for_change(old, 60), type(mirror.error)), ({}, aitta.NotFoundError))
+            client.create_table(brief.name, partitions=1)
+            self.await_same_keys(mirror, brief)
+            self.assertIsNone(mirror.error)
+
+    def test_a_forked_child_cannot_read_a_mirror_that_nothing_updates(self):
+        with aitta.Client(NODE, timeout=120) as other, other.table(NAME).mirror() as mirror:
+            self.enterContext(mock.patch.object(mirror._cluster, "_pid", os.getpid() + 1))
+            self.assertRaisesRegex(aitta.ClosedError, "forked", mirror.get, "k")
+
+    def test_exactly_one_event_of_a_range_deletion_affects_each_of_its_keys(self):
+        names = [f"m/{number}" for number in range(40)]
+        with table.watch(list=True) as watch:
+            table.delete_range(prefix="m/")
+            events = [next(watch) for _ in range(5)][1:]
+        self.assertEqual([sum(aitta.affects(event, name) for event in events) for name in ["m", *names, "m0"]], [0, *[1] * 40, 0])
+        self.assertEqual([aitta.affects(Event(kind=Event.KIND_SET, key=b"a"), key) for key in "ab"], [True, False])
+
+
 class Arguments(Case):
     def test_no_argument_changes_its_meaning(self):
         async def coroutine(tx):
@@ -309,6 +367,16 @@ class Asyncio(Case, unittest.IsolatedAsyncioTestCase):
         await self.table.multi_set({"a": "10", "b": "0"})
         self.assertEqual(await asyncio.gather(*[self.table.transact(transfer) for _ in range(10)]), [10] * 10)
         self.assertEqual((await self.table.get("b")).value, b"10")
+
+    async def test_a_mirror_yields_its_states(self):
+        async with self.table.mirror(prefix="m/") as mirror:
+            states = aiter(mirror)
+            self.assertEqual(await anext(states), {})
+            await self.table.set("m/a", "1")
+            self.assertEqual(await anext(states), {b"m/a": b"1"})
+            last = asyncio.ensure_future(anext(states, None))
+            await asyncio.sleep(0)
+        self.assertIsNone(await last)
 
     async def test_a_cancelled_task_leaves_no_lease_snapshot_or_write(self):
         entered = asyncio.Future()

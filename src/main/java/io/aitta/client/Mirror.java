@@ -213,7 +213,8 @@ public final class Mirror implements AutoCloseable {
             end(why);
             return false;
         }
-        // With a token, the table may only have been replaced. Its keys then stay until those of the new one are listed.
+        // With a token, the table may only have been replaced. Its keys then stay until those of the new one are
+        // listed.
         if (why.reason() == ErrorReason.TABLE_NOT_FOUND
                 && !keys.hasToken()
                 && !keys.values().isEmpty()) {

@@ -216,8 +216,9 @@ final class ResumableStream<Q, R> {
         @SuppressWarnings("NullAway.Init") // set by start
         ClientCall<Q, R> stream;
 
-        // The lock of the ResumableStream guards these three.
-        long silentSinceNanos = openedNanos;
+        volatile long silentSinceNanos = openedNanos;
+
+        // The lock of the ResumableStream guards these two.
         boolean hasResponded;
 
         @Nullable
@@ -231,6 +232,11 @@ final class ResumableStream<Q, R> {
             if (nextCheck != null) {
                 nextCheck.cancel(false);
             }
+        }
+
+        @Override
+        public void receiving() {
+            silentSinceNanos = System.nanoTime();
         }
 
         @Override

@@ -19,6 +19,9 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.protobuf.ProtoUtils;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
+import java.net.Proxy;
+import java.net.ProxySelector;
+import java.net.URI;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -210,7 +213,12 @@ public final class Transport implements AutoCloseable {
         StreamConnection connection = streamConnectionTo(node);
         ManagedChannel channel = connection.channel();
         var sent = new SentTracker();
-        ClientCall<Q, R> call = channel.newCall(method, CallOptions.DEFAULT.withStreamTracerFactory(sent));
+        var arrivals = new ArrivalTracker(() -> {
+            connection.received();
+            observer.receiving();
+        });
+        ClientCall<Q, R> call = channel.newCall(
+                method, CallOptions.DEFAULT.withStreamTracerFactory(sent).withStreamTracerFactory(arrivals));
         var headers = new Metadata();
         headers.put(CLUSTER_VERSION, "5");
         start(call, headers, request, 0, new ClientCall.Listener<R>() {
@@ -305,10 +313,23 @@ public final class Transport implements AutoCloseable {
         channel.executor(executor)
                 .maxInboundMessageSize(MAX_INBOUND_BYTES)
                 .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS);
+        if (!node.host().contains("_") && hasSocksProxy(node)) {
+            // gRPC would take it for an HTTP proxy, and fail every connection. Netty itself ignores SOCKS settings.
+            channel.proxyDetector(address -> null);
+        }
         credentials.applyTo(channel, node, executor);
         channel.intercept(interceptors);
         eventLoops.applyTo(channel);
         return channel;
+    }
+
+    /** Asks the JVM as gRPC does. */
+    private static boolean hasSocksProxy(Endpoint node) {
+        ProxySelector selector = ProxySelector.getDefault();
+        return selector != null
+                && selector.select(URI.create("https://" + node)).stream()
+                        .limit(1)
+                        .anyMatch(proxy -> proxy.type() == Proxy.Type.SOCKS);
     }
 
     // ---- deadlines in streaming sessions
@@ -359,6 +380,9 @@ public final class Transport implements AutoCloseable {
     public interface StreamObserver<R> {
         void next(R result);
 
+        /** Reports that a part of a response has arrived. Unlike the other methods, it may be called at any time. */
+        default void receiving() {}
+
         /**
          * Reports that the node has closed the stream without an error.
          *
@@ -374,6 +398,28 @@ public final class Transport implements AutoCloseable {
          * @param why never null, even if the node closed the stream without an error
          */
         void ended(AittaException why);
+    }
+
+    /** Reports each part of a response. On a slow link, a large response takes longer than a stream may be silent. */
+    private static final class ArrivalTracker extends ClientStreamTracer.Factory {
+        private final Runnable onArrival;
+
+        ArrivalTracker(Runnable onArrival) {
+            this.onArrival = onArrival;
+        }
+
+        @Override
+        public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata headers) {
+            return new ClientStreamTracer() {
+                @Override
+                public void inboundWireSize(long bytes) {
+                    // gRPC also reports that it has looked for more bytes, and has found none.
+                    if (bytes > 0) {
+                        onArrival.run();
+                    }
+                }
+            };
+        }
     }
 
     /** Tracks whether a call was written to a connection. If not, the node cannot have executed it. */

@@ -32,7 +32,7 @@ test('each method rejects an unknown option', async () => {
     [table, { get: [K], exists: [K], timeToLive: [K], set: [K, 'v'], delete: [K], increment: [K, 1], append: [K, 'v'], setFields: [K, [['f', 'v']]] }],
     [table, { expire: [K, 1], persist: [K], multiGet: [[K]], multiSet: [[[K, 'v']]], multiDelete: [[K]], transaction: [{ then: [ONE] }] }],
     [table, { execute: [['DEL', K]], scan: [], scanPage: [], count: [], deleteRange: [], flush: [], watch: [], lock: ['strict lock'], election: ['e'] }],
-    [table, { transact: [(tx) => tx.delete(K)], snapshot: [], lease: [600_000] }],
+    [table, { transact: [(tx) => tx.delete(K)], snapshot: [], lease: [600_000], mirror: [] }],
     [snapshot, { get: [K], watch: [] }],
     [election, { campaign: ['v'], leader: [], observe: [] }],
   ];

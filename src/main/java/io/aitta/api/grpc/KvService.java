@@ -125,7 +125,7 @@ record KvService(
         var scans = new ScanService(partitions, routing, limits, collections);
         var ranges = new RangeService(partitions, routing, validator, commands);
         var snapshots = new SnapshotService(partitions, routing, validator);
-        var watches = new WatchService(changes, routing, validator, collections);
+        var watches = new WatchService(partitions, changes, routing, validator, collections);
         return call -> new KvService(
                 partitions,
                 routing,

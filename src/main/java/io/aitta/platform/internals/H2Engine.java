@@ -19,6 +19,22 @@ public final class H2Engine {
         database = ((SessionLocal) connection.unwrap(JdbcConnection.class).getSession()).getDatabase();
     }
 
+    /**
+     * Makes H2 write to its file only when a transaction ends. By itself, it also writes whenever the unsaved changes exceed
+     * 19 MB, or less on a small heap. If that happens during a commit, and the process then crashes, H2 2.6.260 recovers only a part
+     * of the transaction (https://github.com/h2database/h2database/issues/4673).
+     */
+    public void writeOnlyAtCommits() {
+        try {
+            // MVStore has a setting for this, but a database does not pass it on.
+            var limit = MVStore.class.getDeclaredField("autoCommitMemory");
+            limit.setAccessible(true);
+            limit.setInt(store(), 0);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("this release of H2 has other internals than Aitta was built for", e);
+        }
+    }
+
     /** The version of the database's current state. Each chunk that H2 writes has a higher version than the last. */
     public long currentVersion() {
         return store().getCurrentVersion();

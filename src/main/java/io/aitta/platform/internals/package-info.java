@@ -44,8 +44,10 @@
  *       power failure. They depend on the format of H2's file header and chunk headers, and on how H2 reads them, which
  *       the compiler does not check. Run all tests of {@code storage.journal}, including those of the slow tier.
  *   <li>{@code H2File}: tests put the database into a file system of H2 that tears writes, which only H2 can access.
- *   <li>{@code H2Engine}: JDBC cannot compact an open database in small steps, tell its version, or close it after the
- *       connection has failed. Run {@code JournalSizeTest}.
+ *   <li>{@code H2Engine}: JDBC cannot compact an open database in small steps, tell its version, close it after the
+ *       connection has failed, or keep it from writing within a large commit. The last sets a private final field by
+ *       reflection, and can go with the release after 2.6.260, which recovers such commits. Run {@code JournalSizeTest} and
+ *       {@code H2LargeCommitTest}.
  * </ul>
  */
 package io.aitta.platform.internals;

@@ -29,8 +29,9 @@ import slick.jdbc.JdbcProfile;
  * An H2 database in this process, in one file on top of {@code ChecksummedFile}. An existing file that cannot be
  * read is neither overwritten nor replaced, and data that was synced survives a power failure.
  *
- * <p>Every commit writes to the file once, at the time of the commit ({@code WRITE_DELAY=0}), and H2 has no thread that
- * writes to the file. Unused space is reused immediately ({@code RETENTION_TIME=0}), because the retention time only
+ * <p>Every commit writes to the file once, at the time of the commit ({@code WRITE_DELAY=0}), whatever its size
+ * ({@link H2Engine#writeOnlyAtCommits}), and H2 has no thread that writes to the file.
+ * Unused space is reused immediately ({@code RETENTION_TIME=0}), because the retention time only
  * helps if nobody calls fsync.
  */
 final class H2Database implements SqlDatabase {
@@ -88,6 +89,7 @@ final class H2Database implements SqlDatabase {
             var connection = connect(NAME);
             engine = new H2Engine(connection);
             try {
+                engine.writeOnlyAtCommits();
                 SqlTables.prepare(connection, "h2.sql");
                 sync(connection, true);
                 return connection;

@@ -17,12 +17,16 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
 import io.aitta.testkit.AittaExtension;
+import io.grpc.Context;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -158,6 +162,48 @@ class RealWatchTest {
                         "KIND_DELETE {a}1= was new",
                         "KIND_SET {a}2=brief was new",
                         "KIND_EXPIRED {a}2= was brief");
+    }
+
+    @Test
+    void aNewWatchHasNoAcknowledgedTransactionAndNoPartOfOne() {
+        table = aitta.createTable(2);
+        var acknowledged = new AtomicLong();
+        var isDone = new AtomicBoolean();
+        var transaction = TransactionRequest.newBuilder().setTable(table.name());
+        for (String key : List.of("{a}n", "{b}n")) {
+            transaction
+                    .addThenOperationsBuilder()
+                    .getIncrementBuilder()
+                    .setKey(copyFromUtf8(key))
+                    .setAmount(1);
+        }
+        var counting = CompletableFuture.runAsync(() -> {
+            while (!isDone.get()) {
+                stubs.kv().transaction(transaction.build());
+                acknowledged.incrementAndGet();
+            }
+        });
+        try {
+            for (int i = 0; i < 100; i++) {
+                long before = acknowledged.get();
+                var first = new HashMap<ByteString, Long>();
+                try (var call = Context.current().withCancellation()) {
+                    call.run(() -> {
+                        var responses = watch(WatchRequest.newBuilder());
+                        while (first.size() < 2) {
+                            events(responses, 1)
+                                    .forEach(event -> first.putIfAbsent(
+                                            event.getKey(),
+                                            Long.valueOf(event.getValue().toStringUtf8())));
+                        }
+                    });
+                }
+                assertThat(Set.copyOf(first.values())).hasSize(1).allMatch(count -> count > before);
+            }
+        } finally {
+            isDone.set(true);
+            counting.join();
+        }
     }
 
     private Iterator<WatchResponse> watch(WatchRequest.Builder request) {

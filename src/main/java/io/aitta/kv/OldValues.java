@@ -43,8 +43,8 @@ record OldValues(WriteView keys, EventOptions events) {
      * Adds to a change what is needed to replace the old value: the deletion of its rows and of its expiry index entry.
      *
      * <p>If the old value had expired, the sweeper will never find it, so this change carries the keyspace event
-     * {@code expired}. A separate change would have the same version, and a watcher that skips repeated versions would
-     * miss the new value.
+     * {@code expired}, and that value as the previous one. A separate change would have the same version, and a watcher
+     * that skips repeated versions would miss the new value.
      */
     void overwrite(StoredValue old, Change.Builder change) {
         change.setReplacesExpired(
@@ -57,10 +57,12 @@ record OldValues(WriteView keys, EventOptions events) {
         return dropFields(old, addPrevious(old, change).setStaleExpiryMillis(Expiry.dueMillis(old)));
     }
 
-    private Change.Builder addPrevious(StoredValue old, Change.Builder change) {
-        if (!events.hasPreviousValues()
-                || ValueTypes.of(old) != ValueType.VALUE_TYPE_STRING
-                || change.getKind() != Change.Kind.EXPIRED && Expiry.isExpired(old, keys.nowMillis())) {
+    /**
+     * Adds the string that a change replaces, patches or removes, expired or not. No other event will report that string, so
+     * every such change must pass through here.
+     */
+    Change.Builder addPrevious(StoredValue old, Change.Builder change) {
+        if (!events.hasPreviousValues() || ValueTypes.of(old) != ValueType.VALUE_TYPE_STRING) {
             return change;
         }
         var previous = change.getPreviousBuilder().setVersion(old.getVersion());

@@ -317,7 +317,7 @@ final class WriteView extends KeySpace {
     public void putCollection(Change.Builder change) {
         var old = row(change.getKey()).orElse(null);
         if (old != null) {
-            OldValues.replaceExpiry(old, change).setLease(old.getLease());
+            OldValues.replaceExpiry(old, oldValues.addPrevious(old, change)).setLease(old.getLease());
         } else if (!LeaseKeys.contains(change.getKey())) {
             requireStorable(change.getKey());
         }
@@ -346,6 +346,8 @@ final class WriteView extends KeySpace {
     public void deleteCollection(Change.Builder change, @Nullable List<ByteString> names) {
         get(change.getKey()).ifPresent(old -> {
             change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(Expiry.dueMillis(old));
+            // A command that stores an empty result may delete a string.
+            oldValues.addPrevious(old, change);
             add(
                     names == null || PackedRows.isPacked(old)
                             ? oldValues.dropFields(old, change)

@@ -30,12 +30,16 @@ class PreviousValuesTest {
     }
 
     @Test
-    void neitherACollectionNorAnExpiredKeyIsAPreviousValue() {
+    void anExpiredStringIsAPreviousValueButACollectionIsNot() {
         run(1, Commands.command("hset", "h", "f", "v"));
         run(1, Commands.command("set", "e", "v", "px", 5));
 
         assertThat(run(2, Commands.command("set", "h", "v")).hasPrevious()).isFalse();
-        assertThat(run(100, Commands.command("set", "e", "w")).hasPrevious()).isFalse();
+        assertThat(run(100, Commands.command("set", "e", "w"))
+                        .getPrevious()
+                        .getValue()
+                        .toStringUtf8())
+                .isEqualTo("v");
     }
 
     @Test

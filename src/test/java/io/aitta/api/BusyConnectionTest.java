@@ -38,8 +38,14 @@ class BusyConnectionTest {
         var topology = new FakeTopology();
         topology.publish(FakeTopology.of(3, "default", 1));
         var changes = new FakeChanges(topology);
+        var partitions = new FakePartitions();
+        partitions.logs = changes;
         var watch = new WatchService(
-                        changes, new Routing(topology), new RequestValidator(OpenServer.LIMITS), ElementCodec.ALL_TYPES)
+                        partitions,
+                        changes,
+                        new Routing(topology),
+                        new RequestValidator(OpenServer.LIMITS),
+                        ElementCodec.ALL_TYPES)
                 .watch(
                         WatchRequest.newBuilder().setTable("default").build(),
                         TestCalls.within(Duration.ofMinutes(1)).chargedTo(memory))

@@ -7,6 +7,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
+import io.aitta.partition.replica.requests.ChangesReply;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.record.v1.Change;
@@ -129,6 +130,12 @@ public final class FakeChanges implements ChangeAccess {
     public synchronized Cancellable where(PartitionId partition, Consumer<Response> then) {
         then.accept(kept(partition));
         return () -> {};
+    }
+
+    /** The end of a log, as its primary reports it. */
+    synchronized ChangesReply end(PartitionId partition) {
+        var kept = (Response.RetainedRange) kept(partition);
+        return new ChangesReply.Page(new Changes(List.of(), kept.index()), kept.index(), 1, 0, kept.slots());
     }
 
     private Response kept(PartitionId partition) {

@@ -220,6 +220,9 @@ public final class FakePartitions implements PartitionAccess {
             return reply.thenApply(ChangeAccess.Response.RetainedRange.class::cast)
                     .thenApply(kept -> new ChangesReply.RetainedRange(kept.oldestAfter(), kept.index(), kept.slots()));
         }
+        if (logs != null && query.after() == Long.MAX_VALUE) {
+            return CompletableFuture.completedFuture(logs.end(partition));
+        }
         return logs != null && query.longPoll() ? poll(partition, query) : scans.changes(query.after());
     }
 

@@ -74,6 +74,7 @@ public final class OpenServer implements AutoCloseable {
     public OpenServer(GrpcSettings grpc, LimitSettings limits, PortSecurity protection) {
         system = SHARED_SYSTEM.get();
         admission = new AdmissionControl(limits);
+        partitions.logs = changes;
         topology.publish(FakeTopology.of(3, "default", 16));
         var services = new GrpcServer.Services(
                 partitions,

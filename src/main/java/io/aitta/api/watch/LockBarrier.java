@@ -47,7 +47,8 @@ record LockBarrier(PartitionAccess partitions, PartitionId partition, long deadl
         return read(new Query.Changes(Long.MAX_VALUE, KeySpan.ALL, 1, false)).thenApply(ChangesReply.Page.class::cast);
     }
 
-    private CompletionStage<ChangesReply> read(Query.Changes query) {
+    /** A strong read. The reply is never a rejection: the stage fails instead. */
+    CompletionStage<ChangesReply> read(Query.Changes query) {
         return partitions
                 .changes(partition, query, ReadLevel.STRONG, deadlineNanos)
                 .thenApply(reply -> {

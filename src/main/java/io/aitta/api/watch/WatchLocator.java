@@ -7,11 +7,11 @@ import io.aitta.api.WatchPosition;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Seals;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -21,15 +21,17 @@ import java.util.stream.Stream;
 
 /** Finds the positions at which one watch can start. The futures fail with {@link ApiException}. Thread-safe. */
 final class WatchLocator {
-    /** How long to wait for this node's topology to show a split that a replica has already applied. */
-    private static final long ROUTES_NANOS = TimeUnit.SECONDS.toNanos(10);
+    /** How long the search for a new watch's positions may wait for primaries, transactions and this node's topology. */
+    private static final long START_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+    private final PartitionAccess partitions;
     private final ChangeAccess changes;
     private final Routing routing;
     private final TableRoutes table;
     private final Set<CompletableFuture<Response>> pending = ConcurrentHashMap.newKeySet();
 
-    WatchLocator(ChangeAccess changes, Routing routing, TableRoutes table) {
+    WatchLocator(PartitionAccess partitions, ChangeAccess changes, Routing routing, TableRoutes table) {
+        this.partitions = partitions;
         this.changes = changes;
         this.routing = routing;
         this.table = table;
@@ -39,31 +41,27 @@ final class WatchLocator {
         return new PartitionId(table.name(), table.tableEpoch(), partition);
     }
 
-    /** Returns the current ends of the partitions' logs, as positions that cover each of the slots exactly once. */
+    /** Returns the current ends of the partitions' logs: see {@link WatchStart}. */
     CompletableFuture<List<WatchPosition>> newest(SlotRange slots) {
-        return newest(slots, table, System.nanoTime() + ROUTES_NANOS);
+        var start = new WatchStart(partitions, routing, slots, System.nanoTime() + START_NANOS);
+        return CompletableFuture.completedFuture(table).thenCompose(start::find).exceptionally(failure -> {
+            throw error(unavailable(ApiException.of(failure)));
+        });
     }
 
-    private CompletableFuture<List<WatchPosition>> newest(SlotRange slots, TableRoutes routes, long deadlineNanos) {
-        var ends = routes.partitionsIn(slots)
-                .mapToObj(id -> where(id)
-                        .thenApply(kept -> new WatchPosition(id, kept.slots(), kept.index())
-                                .within(slots).stream().toList()));
-        return all(ends).thenCompose(found -> {
-            var positions = new ArrayList<WatchPosition>();
-            int next = slots.first();
-            for (var position : found) {
-                // If a parent responded before its split, its position still covers the child's slots. Skip the child
-                // then: the watch will reach it through the split entry in the parent's log.
-                if (position.slots().first() == next) {
-                    positions.add(position);
-                    next = position.slots().last() + 1;
-                }
-            }
-            return next > slots.last()
-                    ? CompletableFuture.completedFuture(positions)
-                    : routing.refresh(routes, deadlineNanos).thenCompose(newer -> newest(slots, newer, deadlineNanos));
-        });
+    /**
+     * Reasons such as DEADLINE_EXCEEDED or OVERLOADED concern this node's own reads, not the watcher's request. They become
+     * NO_QUORUM, so that the watcher tries another node.
+     */
+    private Rejection unavailable(ApiException cause) {
+        return switch (cause.reason()) {
+            case TABLE_NOT_FOUND, PARTITION_NOT_FOUND, NO_PRIMARY, INTERNAL ->
+                new Rejection(cause.reason(), cause.message());
+            default ->
+                new Rejection(
+                        ErrorReason.NO_QUORUM,
+                        "a watch of the table '" + table.name() + "' cannot begin now: " + cause.message());
+        };
     }
 
     /**
@@ -119,9 +117,7 @@ final class WatchLocator {
     }
 
     private static CompletableFuture<List<WatchPosition>> all(Stream<CompletableFuture<List<WatchPosition>>> parts) {
-        var started = parts.toList();
-        return CompletableFuture.allOf(started.toArray(CompletableFuture[]::new))
-                .thenApply(done ->
-                        started.stream().flatMap(part -> part.join().stream()).toList());
+        return WatchStart.all(parts)
+                .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
     }
 }

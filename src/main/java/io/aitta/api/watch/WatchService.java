@@ -11,6 +11,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.types.CollectionCodec;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
@@ -23,7 +24,11 @@ import org.apache.pekko.stream.javadsl.Source;
  * {@link ApiException}.
  */
 public record WatchService(
-        ChangeAccess changes, Routing routing, RequestValidator checks, CollectionCodec collections) {
+        PartitionAccess partitions,
+        ChangeAccess changes,
+        Routing routing,
+        RequestValidator checks,
+        CollectionCodec collections) {
     /**
      * The target of a watch.
      *
@@ -56,6 +61,7 @@ public record WatchService(
         var form = call.clientVersion() > 0 ? WatchEvents.Form.ELEMENTS : WatchEvents.Form.ELEMENTS_IN_PARTS;
         return Source.fromGraph(new WatchStage(
                 new Watched(table, slots, span, token, form),
+                partitions,
                 changes,
                 routing,
                 collections,

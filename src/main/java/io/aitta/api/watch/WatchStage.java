@@ -12,6 +12,7 @@ import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.Invariant;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;
@@ -58,6 +59,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
     private final Outlet<WatchResponse> out = Outlet.create("Watch.out");
     private final Watched watched;
+    private final PartitionAccess partitions;
     private final ChangeAccess changes;
     private final Routing routing;
     private final CollectionCodec collections;
@@ -70,6 +72,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
      */
     WatchStage(
             Watched watched,
+            PartitionAccess partitions,
             ChangeAccess changes,
             Routing routing,
             CollectionCodec collections,
@@ -78,6 +81,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         this.progressInterval = progressInterval;
         this.memory = memory;
         this.watched = watched;
+        this.partitions = partitions;
         this.changes = changes;
         this.routing = routing;
         this.collections = collections;
@@ -120,7 +124,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
     }
 
     private final class Logic extends TimerGraphStageLogic {
-        private final WatchLocator locator = new WatchLocator(changes, routing, watched.table());
+        private final WatchLocator locator = new WatchLocator(partitions, changes, routing, watched.table());
         /** The watched partitions, in slot order. Empty while the start positions are being looked up. */
         private final List<PartitionWatch> watches = new ArrayList<>();
 

@@ -12,6 +12,8 @@
  * The tail long-polls the nearest replica that receives new entries. Each poll is routed anew, which handles failovers
  * and moves. If a node reaches no such replica for 10 s, it fails its watches, and clients resume at another node.
  *
+ * <p>A watch without a token asks the primaries where it begins ({@code WatchStart}).
+ *
  * <p>A token has a partition and a log index for each range of slots ({@code WatchPosition}). A watch learns of a split
  * from the parent's log, and follows the child from that index; so do backups. A snapshot has such positions too, so
  * {@code Listings} can scan at it and then watch from it.

@@ -50,6 +50,11 @@ class BackupServiceTest {
     private final OpenServer open = new OpenServer();
     private final FakeScans scans = open.partitions.scans;
 
+    BackupServiceTest() {
+        // The scans then say where the logs end.
+        open.partitions.logs = null;
+    }
+
     @AfterEach
     void close() throws Exception {
         open.close();

@@ -76,7 +76,13 @@ class WatchProgressTest {
         var watched = new Watched(
                 routing.now().table("default"), SlotRange.ALL, span, Optional.empty(), WatchEvents.Form.ELEMENTS);
         var stage = new WatchStage(
-                watched, open.changes, routing, ElementCodec.ALL_TYPES, Reservation.NONE, Duration.ofMillis(10));
+                watched,
+                open.partitions,
+                open.changes,
+                routing,
+                ElementCodec.ALL_TYPES,
+                Reservation.NONE,
+                Duration.ofMillis(10));
         Source.fromGraph(stage).via(end.flow()).runForeach(seen::add, open.system);
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
     }

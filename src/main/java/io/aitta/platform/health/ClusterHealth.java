@@ -80,6 +80,11 @@ public interface ClusterHealth {
         return false;
     }
 
+    /** Whether the node is in another region than the voters, and so does not count for a majority of the nodes. */
+    default boolean isDistant(NodeId node) {
+        return false;
+    }
+
     /** Whether a member is starved, and so may report working members as unreachable. */
     default boolean isAnyStarved() {
         return members().stream().anyMatch(member -> isStarved(member.node()));

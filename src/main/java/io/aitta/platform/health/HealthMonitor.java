@@ -393,6 +393,11 @@ public final class HealthMonitor implements ClusterHealth {
         distant = Set.copyOf(nodes);
     }
 
+    @Override
+    public boolean isDistant(NodeId node) {
+        return distant.contains(node);
+    }
+
     /** Reports a fault of this node that lasts until it restarts, or is withdrawn. A later report replaces it. */
     public synchronized void report(Fault fault) {
 

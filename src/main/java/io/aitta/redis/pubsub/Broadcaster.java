@@ -11,6 +11,7 @@ import io.aitta.proto.record.v1.BroadcastAck;
 import io.aitta.proto.record.v1.BroadcastBatch;
 import io.aitta.proto.record.v1.BroadcastBatchOrBuilder;
 import io.aitta.proto.record.v1.DataMessage;
+import io.aitta.proto.record.v1.MissedPublications;
 import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
@@ -20,8 +21,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -34,7 +37,6 @@ import org.apache.pekko.actor.typed.MailboxSelector;
 import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sends messages to all connected nodes, including this one, in order. Thread-safe.
@@ -42,6 +44,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A sender has one batch in flight, until each node has acknowledged it, has lost its connection or has timed out. A
  * batch is never sent again. Instead, each batch says how many publications were sent before it, so a node that has
  * missed some detects the gap. When such a node reconnects, it is sent a batch at once, even an empty one.
+ *
+ * <p>The sender may be gone by then. So a publication that a node has not acknowledged succeeds only when half of the nodes
+ * know that, and each of them tells that node. {@link Gaps} is the receiver's side.
  */
 public final class Broadcaster {
     static final long MAX_QUEUED_BYTES = HeapShare.PUB_SUB.bytes() * 3 / 8;
@@ -92,18 +97,28 @@ public final class Broadcaster {
 
     private record ConnectionLost(NodeId node) implements Command {}
 
+    /** Another node could not deliver publications. */
+    private record PassOn(MissedPublications missed) implements Command {}
+
     private record CheckState() implements Command {}
 
     private enum Signal implements Command {
         HEALTH_CHANGED,
+        BATCH_WANTED,
         TIMEOUT
     }
+
+    /** @param total the sum of the listeners' results on the nodes that have acknowledged the message */
+    private record Delivered(Send send, int total) {}
+
+    private record Route(long senderProcess, NodeId receiver) {}
 
     private final NodeId self;
     private final ClusterHealth health;
     private final DataTransport network;
     private final ActorRef<Batch> receiver;
     private final ActorRef<Command> sender;
+    private final Gaps gaps = new Gaps();
     private final AtomicLong queuedBytes = new AtomicLong();
     private final CompletableFuture<Void> joined = new CompletableFuture<>();
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
@@ -135,6 +150,7 @@ public final class Broadcaster {
 
             @Override
             public void connectionLost(NodeId node) {
+                gaps.lostContact(node);
                 sender.tell(new ConnectionLost(node));
             }
         });
@@ -171,6 +187,22 @@ public final class Broadcaster {
     /** Completes when this node is up in the cluster. Other nodes then send it their batches and await its acks. */
     public CompletableFuture<Void> joined() {
         return joined.copy();
+    }
+
+    boolean hasJoined() {
+        return joined.isDone();
+    }
+
+    /**
+     * Call this before a publication is {@linkplain #send sent}. A node that has not joined knows no other nodes, and would
+     * deliver the message only to itself.
+     *
+     * @throws ApiException STARTING if this node has not joined the cluster
+     */
+    public void requireJoined() {
+        if (!hasJoined()) {
+            throw ApiException.of(ErrorReason.STARTING, "this node is starting, and has not joined its cluster yet");
+        }
     }
 
     public void listen(Listener listener) {
@@ -210,7 +242,8 @@ public final class Broadcaster {
     /**
      * Sends a message to all nodes.
      *
-     * @return the sum of the listeners' results on all nodes. Never fails: nodes that do not respond are left out
+     * @return the sum of the listeners' results on all nodes. Nodes that do not respond are left out. Only a
+     *     publication can fail: with OUTCOME_UNKNOWN, if fewer than half of the nodes respond
      */
     public CompletableFuture<Integer> send(Broadcast message) {
         return enqueue(message, List.of()).total();
@@ -245,34 +278,42 @@ public final class Broadcaster {
         return batch.getMessagesList().stream().filter(Broadcaster::publishes).count();
     }
 
-    /**
-     * What this node has received from one sender.
-     *
-     * @param process identifies the sender's process, and changes when its node restarts
-     * @param sequence the sequence number of the last batch that was delivered
-     * @param published the number of publications that the sender has sent to this process, up to and including that
-     *     batch
-     */
-    private record Received(long process, long sequence, long published) {}
+    /** The nodes that count for a majority. That includes {@code present}, which this node may not know as a member yet. */
+    private Set<NodeId> electorate(NodeId present) {
+        var nodes = new HashSet<>(List.of(self, present));
+        health.members().stream()
+                .filter(member -> member.state() != ClusterHealth.NodeState.DOWN)
+                .forEach(member -> nodes.add(member.node()));
+        nodes.removeIf(health::isDistant);
+        return nodes;
+    }
 
     private Behavior<Batch> receiver() {
-        var received = new HashMap<NodeId, Received>();
         return Behaviors.receiveMessage(batch -> {
-            received.compute(batch.from(), (node, last) -> deliver(node, batch.content(), last));
+            deliver(batch.from(), batch.content());
             return Behaviors.same();
         });
     }
 
-    private Received deliver(NodeId from, BroadcastBatch batch, @Nullable Received known) {
-        var last =
-                known != null && known.process() == batch.getProcess() ? known : new Received(batch.getProcess(), 0, 0);
-        if (batch.getSequence() <= last.sequence()) {
-            // This batch is late: the sender timed out on it, and a later batch has overtaken it. The listeners were
-            // told of the gap when the later batch arrived.
-            return last;
+    private void deliver(NodeId from, BroadcastBatch batch) {
+        var arrival = gaps.arrived(from, batch, publicationsIn(batch), () -> electorate(from));
+        if (arrival == Gaps.Arrival.LATE) {
+            return;
         }
-        if (batch.getPublished() > last.published()) {
-            listeners.forEach(Listener::publicationsLost);
+        boolean hasGap = arrival == Gaps.Arrival.AFTER_GAP;
+        for (var missed : batch.getMissedList()) {
+            if (missed.getReceiver().equals(self.value())) {
+                hasGap |= missed.getReceiverProcess() == network.process() && gaps.reveals(missed);
+            } else if (!from.equals(self) && missed.getSender().equals(from.value())) {
+                // Only the sender's own counts, or two nodes would pass one count back and forth for ever.
+                sender.tell(new PassOn(missed));
+            }
+        }
+        if (hasGap) {
+            reportGap();
+        }
+        if (batch.getWantsBatch()) {
+            sender.tell(Signal.BATCH_WANTED);
         }
         var ack = BroadcastAck.newBuilder().setProcess(batch.getProcess()).setSequence(batch.getSequence());
         for (var message : batch.getMessagesList()) {
@@ -283,7 +324,11 @@ public final class Broadcaster {
             }
         }
         transmit(from, DataMessage.newBuilder().setBroadcastAck(ack));
-        return new Received(batch.getProcess(), batch.getSequence(), batch.getPublished() + publicationsIn(batch));
+    }
+
+    /** Tells the listeners that this node may have missed publications. For the thread that calls the listeners. */
+    void reportGap() {
+        listeners.forEach(Listener::publicationsLost);
     }
 
     private final class Sender {
@@ -302,8 +347,20 @@ public final class Broadcaster {
          */
         private boolean owesBatch;
 
-        /** The nodes that were sent a batch with publications, and have acknowledged neither it nor a later batch. */
-        private final Set<NodeId> behind = new HashSet<>();
+        /**
+         * The publications that nodes have not acknowledged, of this node and of others. Every batch has them all. An entry
+         * stays until its receiver acknowledges a batch with it, or that process is no longer a member.
+         */
+        private final Map<Route, MissedPublications> missed = new LinkedHashMap<>();
+
+        /** The entries of {@link #missed} in the last batch. */
+        private List<MissedPublications> told = List.of();
+
+        /** If the last batch has publications: for each awaited node, its entry in {@link #missed} should it not respond. */
+        private final List<MissedPublications> countsInFlight = new ArrayList<>();
+
+        /** Publications that an awaited node has not acknowledged. The next batch tells the other nodes, and decides them. */
+        private final List<Delivered> unsettled = new ArrayList<>();
 
         /**
          * The nodes, with their process ids, that are known to have the listeners' state: they have acknowledged every
@@ -313,6 +370,8 @@ public final class Broadcaster {
         /** The receivers of the last batch that have not acknowledged it. */
         private final Set<NodeId> unacknowledged = new HashSet<>();
 
+        private final Set<NodeId> acknowledged = new HashSet<>();
+
         Sender(TimerScheduler<Command> timers) {
             this.timers = timers;
         }
@@ -321,9 +380,9 @@ public final class Broadcaster {
             switch (command) {
                 case Send send -> queue.add(send);
                 case Ack ack -> onAck(ack);
-                case ConnectionLost lost ->
-                    owesBatch |= awaited.remove(lost.node())
-                            && inFlight.stream().anyMatch(send -> publishes(send.message()));
+                case ConnectionLost lost -> awaited.remove(lost.node());
+                case PassOn passOn -> keep(passOn.missed());
+                case Signal.BATCH_WANTED -> owesBatch = true;
                 case Signal.HEALTH_CHANGED -> {
                     awaited.removeIf(node -> !isAwaited(node));
                     checkState();
@@ -333,9 +392,6 @@ public final class Broadcaster {
                     timers.startSingleTimer(command, STATE_INTERVAL);
                 }
                 case Signal.TIMEOUT -> awaited.clear();
-            }
-            if (command instanceof Signal) {
-                owesBatch |= behind.stream().anyMatch(node -> isAwaited(node) && !awaited.contains(node));
             }
             if (awaited.isEmpty()) {
                 complete();
@@ -349,19 +405,36 @@ public final class Broadcaster {
         private void checkState() {
             var receivers = receivers();
             informed.entrySet().retainAll(receivers.entrySet());
+            missed.values()
+                    .removeIf(entry -> !Objects.equals(receivers.get(receiverOf(entry)), entry.getReceiverProcess()));
+            receivers.keySet().stream().filter(node -> !isAwaited(node)).forEach(gaps::lostContact);
             receivers.keySet().removeIf(node -> !isAwaited(node));
+            owesBatch |= receivers.keySet().stream().anyMatch(gaps::isOutOfContact)
+                    || missed.keySet().stream().anyMatch(route -> isAwaited(route.receiver()));
             if (!informed.keySet().containsAll(receivers.keySet())) {
                 informed.putAll(receivers);
                 listeners.forEach(Listener::nodeNeedsState);
             }
         }
 
+        private void keep(MissedPublications entry) {
+            missed.put(new Route(entry.getSenderProcess(), receiverOf(entry)), entry);
+        }
+
+        private static NodeId receiverOf(MissedPublications entry) {
+            return new NodeId(entry.getReceiver());
+        }
+
         private void onAck(Ack ack) {
             if (ack.content().getProcess() == network.process() && ack.content().getSequence() == sequence) {
                 awaited.remove(ack.from());
-                behind.remove(ack.from());
+                missed.values().removeIf(entry -> receiverOf(entry).equals(ack.from()) && told.contains(entry));
                 unacknowledged.remove(ack.from());
+                acknowledged.add(ack.from());
                 acks.add(ack.content());
+                if (!unsettled.isEmpty() && isWitnessed()) {
+                    settle();
+                }
             }
         }
 
@@ -381,19 +454,36 @@ public final class Broadcaster {
             var before = published;
             published = new HashMap<>();
             acks.clear();
+            acknowledged.clear();
             owesBatch = false;
             var receivers = receivers();
             unacknowledged.addAll(receivers.keySet());
-            behind.retainAll(receivers.keySet());
             receivers.forEach((node, process) -> {
-                if (publications > 0) {
-                    behind.add(node);
-                }
-                batch.setPublished(before.getOrDefault(process, 0L));
-                published.put(process, batch.getPublished() + publications);
+                long count = before.getOrDefault(process, 0L) + publications;
+                published.put(process, count);
                 if (isAwaited(node)) {
                     awaited.add(node);
                 }
+                if (publications > 0) {
+                    var entry = MissedPublications.newBuilder()
+                            .setSender(self.value())
+                            .setSenderProcess(network.process())
+                            .setReceiver(node.value())
+                            .setReceiverProcess(process)
+                            .setPublished(count)
+                            .build();
+                    if (awaited.contains(node)) {
+                        countsInFlight.add(entry);
+                    } else {
+                        // This batch tells the others, so a node that is down costs no second round trip.
+                        keep(entry);
+                    }
+                }
+            });
+            told = List.copyOf(missed.values());
+            batch.addAllMissed(told);
+            receivers.forEach((node, process) -> {
+                batch.setPublished(before.getOrDefault(process, 0L)).setWantsBatch(gaps.isOutOfContact(node));
                 transmit(node, DataMessage.newBuilder().setBroadcast(batch));
             });
             timers.startSingleTimer(Signal.TIMEOUT, ACK_TIMEOUT);
@@ -415,19 +505,67 @@ public final class Broadcaster {
         private void complete() {
             timers.cancel(Signal.TIMEOUT);
             informed.keySet().removeAll(unacknowledged);
-            unacknowledged.clear();
+            settle();
+            boolean mustTell = false;
+            for (var count : countsInFlight) {
+                if (unacknowledged.contains(receiverOf(count))) {
+                    keep(count);
+                    mustTell = true;
+                }
+            }
+            countsInFlight.clear();
             for (int i = 0; i < inFlight.size(); i++) {
+                var send = inFlight.get(i);
                 int total = 0;
                 for (var ack : acks) {
                     total += ack.getCounts(i);
-                    if (ack.hasResponse() && inFlight.get(i).message().hasQuery()) {
-                        inFlight.get(i).responses().add(ack.getResponse());
+                    if (ack.hasResponse() && send.message().hasQuery()) {
+                        send.responses().add(ack.getResponse());
                     }
                 }
-                queuedBytes.addAndGet(-bytesOf(inFlight.get(i)));
-                inFlight.get(i).total().complete(total);
+                if (publishes(send.message())) {
+                    unsettled.add(new Delivered(send, total));
+                } else {
+                    queuedBytes.addAndGet(-bytesOf(send));
+                    send.total().complete(total);
+                }
             }
             inFlight.clear();
+            if (mustTell) {
+                owesBatch = true;
+            } else {
+                settle();
+            }
+            unacknowledged.clear();
+        }
+
+        /** Whether the last batch has reached so many nodes that any node that has missed a publication will learn of it. */
+        private boolean isWitnessed() {
+            if (unacknowledged.isEmpty()) {
+                return true;
+            }
+            return Gaps.isHalf(acknowledged, electorate(self));
+        }
+
+        /** Completes the publications whose gaps the last batch has told. */
+        private void settle() {
+            boolean isWitnessed = unsettled.isEmpty() || isWitnessed();
+            for (var delivered : unsettled) {
+                queuedBytes.addAndGet(-bytesOf(delivered.send()));
+                if (isWitnessed) {
+                    delivered.send().total().complete(delivered.total());
+                } else {
+                    delivered.send().total().completeExceptionally(cutOff());
+                }
+            }
+            unsettled.clear();
+        }
+
+        private ApiException cutOff() {
+            return ApiException.outcomeUnknown(
+                    "node " + self + " reaches fewer than half of the nodes, so most subscribers have not got the"
+                            + " message; publish it through another node",
+                    false);
         }
     }
 }

@@ -21,12 +21,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Delivers the pub/sub messages of scripts and transactions, which are part of their log entries, exactly once and in
  * log order. After the commit, the primary broadcasts the messages, and then broadcasts a confirmation that they were
  * delivered. The other replicas keep the messages until that confirmation arrives. If one of these replicas becomes
- * primary before then, it broadcasts the messages again, and each node drops the duplicates. Thread-safe.
+ * primary before then, it broadcasts the messages again, and each node drops the duplicates. If it cannot,
+ * because they are too old or too many, it announces that, and each node that lacks them disconnects its subscribers.
+ * Thread-safe.
  */
 public final class CommittedMessages implements PublicationHandler, Publisher, Broadcaster.Listener {
     /**
@@ -85,7 +88,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
             var effects = EffectsCodec.decodePublished(data.batch());
             if (effects.hasPublished()) {
                 // Read the timestamp once, so that a later step of the time does not age the messages.
-                long ageMillis = Math.max(0, Math.min(clock.millis() - effects.getTimestampMillis(), 2 * KEEP_MILLIS));
+                long ageMillis = Math.max(0, clock.millis() - effects.getTimestampMillis());
                 long writtenNanos = clock.nanos() - TimeUnit.MILLISECONDS.toNanos(ageMillis);
                 partition(id).keep(new Retained(effects.getPublished(), writtenNanos), isPrimary);
             }
@@ -93,8 +96,13 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         // A new primary applies the empty entry that begins its term, and so sends what its predecessor left
         // unconfirmed.
         var partition = isPrimary ? partitions.get(id) : null;
-        if (partition != null) {
+        if (partition == null) {
+            return;
+        }
+        if (broadcaster.hasJoined()) {
             partition.sendKept();
+        } else {
+            partition.sendOnceJoined();
         }
     }
 
@@ -109,7 +117,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
     public int receive(Broadcast message) {
         if (message.hasCommitted()) {
             var committed = message.getCommitted();
-            partition(PartitionId.parse(committed.getPartition())).deliver(committed.getPublished());
+            partition(PartitionId.parse(committed.getPartition())).deliver(committed);
         } else if (message.hasDelivered()) {
             var delivered = message.getDelivered();
             partition(PartitionId.parse(delivered.getPartition()))
@@ -160,6 +168,13 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
          */
         private long received;
 
+        /** The newest unconfirmed entry that was dropped from {@link #kept}, without its messages; null if there is none. */
+        @GuardedBy("this")
+        private @Nullable Retained abandoned;
+
+        @GuardedBy("this")
+        private boolean awaitsJoin;
+
         Partition(PartitionId id) {
             this.id = id;
         }
@@ -167,7 +182,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         synchronized void keep(Retained entry, boolean isPrimary) {
             if (entry.published().getSequence() > confirmed) {
                 if (!isPrimary) {
-                    forgetWhile(oldest -> isOutdated(oldest) || keptBytes.get() > MAX_KEPT_BYTES);
+                    abandonWhile(oldest -> isOutdated(oldest) || keptBytes.get() > MAX_KEPT_BYTES);
                 }
                 kept.add(entry);
                 keptBytes.addAndGet(entry.heapBytes());
@@ -180,24 +195,59 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
             }
         }
 
+        private synchronized void abandonWhile(Predicate<Retained> condition) {
+            while (!kept.isEmpty() && condition.test(kept.peek())) {
+                var entry = kept.remove();
+                keptBytes.addAndGet(-entry.heapBytes());
+                abandoned = new Retained(withoutMessages(entry.published()), entry.writtenNanos());
+            }
+        }
+
+        /** A replica can become primary before its node has joined the cluster, and knows whom to send to. */
+        synchronized void sendOnceJoined() {
+            if (!awaitsJoin) {
+                awaitsJoin = true;
+                broadcaster.joined().thenRun(this::sendKept);
+            }
+        }
+
         synchronized void sendKept() {
-            forgetWhile(CommittedMessages.this::isOutdated);
-            kept.forEach(entry -> send(entry.published()));
+            abandonWhile(CommittedMessages.this::isOutdated);
+            if (abandoned != null && abandoned.published().getSequence() > confirmed) {
+                long ageMillis = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - abandoned.writtenNanos());
+                send(named(abandoned.published()).setAbandonedAgeMillis(ageMillis));
+            }
+            abandoned = null;
+            kept.forEach(entry -> send(named(entry.published())));
             forgetWhile(entry -> true);
         }
 
-        private void send(Published published) {
-            var named = PartitionPublished.newBuilder().setPartition(id.encoded());
-            var committed = Broadcast.newBuilder().setCommitted(named.setPublished(published));
+        private PartitionPublished.Builder named(Published published) {
+            return PartitionPublished.newBuilder().setPartition(id.encoded()).setPublished(published);
+        }
+
+        private static Published withoutMessages(Published published) {
+            return Published.newBuilder().setSequence(published.getSequence()).build();
+        }
+
+        /** If this node is cut off, the messages stay unconfirmed, and the next primary sends them. */
+        private void send(PartitionPublished.Builder messages) {
+            var committed = Broadcast.newBuilder().setCommitted(messages);
             var delivered = Broadcast.newBuilder()
-                    .setDelivered(named.setPublished(Published.newBuilder().setSequence(published.getSequence())))
+                    .setDelivered(named(withoutMessages(messages.getPublished())))
                     .build();
             broadcaster.send(committed.build()).thenRun(() -> broadcaster.send(delivered));
         }
 
-        void deliver(Published published) {
+        void deliver(PartitionPublished committed) {
+            var published = committed.getPublished();
             if (published.getSequence() > received) {
                 received = published.getSequence();
+                // Messages from before this process started had no subscribers here.
+                long uptimeMillis = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - startedNanos);
+                if (committed.hasAbandonedAgeMillis() && committed.getAbandonedAgeMillis() <= uptimeMillis) {
+                    broadcaster.reportGap();
+                }
                 published
                         .getMessagesList()
                         .forEach(message -> broadcaster.deliverHere(Broadcast.newBuilder()

@@ -40,6 +40,7 @@ public final class PubSubCommands {
         // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
         // to reject the command.
         request.services.node().broadcaster().requireCapacity();
+        request.services.node().broadcaster().requireJoined();
         return new Plan.Async(() -> send(request, message));
     }
 

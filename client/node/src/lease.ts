@@ -1,6 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import { Kv } from './api.js';
 import type { Connection } from './connection.js';
-import { LeaseLostError } from './errors.js';
+import { LeaseLostError, RejectedError } from './errors.js';
 import { Renewal } from './renewal.js';
 
 /** A lease whose keys vanish together when it ends. It keeps the process alive until it is revoked. */
@@ -13,8 +14,14 @@ export class KeyLease {
     // The attempts would be too short to get the node's rejection.
     if (leaseMillis < 1000n) throw new RangeError(`durationMs must be at least 1000, not ${leaseMillis}`);
     const lease = new KeyLease(connection, table, leaseMillis);
+    const send = (requestId?: string) =>
+      lease.#renewal.begin((settings) => connection.call(Kv.grantLease, { table, leaseMillis, requestId }, settings), signal);
     try {
-      const granted = await lease.#renewal.begin((settings) => connection.call(Kv.grantLease, { table, leaseMillis }, settings), signal);
+      const granted = await send(randomUUID()).catch((error: unknown) => {
+        // A node of release 0.7.0 rejects the request id.
+        if (error instanceof RejectedError && error.reason === 'BAD_FIELD') return send();
+        throw error;
+      });
       lease.#id = granted.lease;
       lease.#renewal.keepRenewing();
     } catch (error) {

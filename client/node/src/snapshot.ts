@@ -1,6 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import { Kv } from './api.js';
 import * as check from './checks.js';
-import { AittaError } from './errors.js';
+import { AittaError, RejectedError } from './errors.js';
 import type { TakeSnapshotResponse } from './generated/aitta/v1/kv.js';
 import { Reader } from './reader.js';
 import * as requests from './requests.js';
@@ -28,8 +29,15 @@ export class Snapshot extends Reader {
   /** @internal */
   static async take(scope: TableScope, options: unknown): Promise<Snapshot> {
     const { signal, lifetimeMs, ...range } = requests.snapshotOptions(options);
-    const taken = await scope.read(Kv.takeSnapshot, keyOfRange(range), { range, lifetimeMillis: lifetimeMs }, { signal });
-    return new Snapshot(scope.withReading({ snapshot: taken.snapshot }), taken);
+    const requestId = randomUUID();
+    try {
+      const taken = await scope.write(Kv.takeSnapshot, keyOfRange(range), { range, lifetimeMillis: lifetimeMs }, { signal, requestId });
+      return new Snapshot(scope.withReading({ snapshot: taken.snapshot }), taken);
+    } catch (error) {
+      // After a timeout or an abort, only the response may be missing. The caller does not wait any longer.
+      if (!(error instanceof RejectedError)) void sendClose(scope, { takeRequestId: requestId });
+      throw error;
+    }
   }
 
   private constructor(scope: TableScope, taken: TakeSnapshotResponse) {
@@ -46,21 +54,19 @@ export class Snapshot extends Reader {
 
   /** If no node can be reached, the snapshot is closed at the end of its lifetime. */
   close(): Promise<void> {
-    return (this.#closed ??= this.#sendClose());
+    return (this.#closed ??= sendClose(this.#scope, { snapshot: this.#taken.snapshot }));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
 
-  async #sendClose() {
-    const { connection } = this.#scope;
-    try {
-      const timeoutMs = Math.min(CLOSE_TIMEOUT_MS, connection.timeoutMs);
-      await connection.call(Kv.closeSnapshot, { table: this.name, snapshot: this.#taken.snapshot }, { timeoutMs });
-    } catch (error) {
-      // The snapshot will expire, so the caller has nothing to do about a failure.
-      if (!(error instanceof AittaError)) throw error;
-    }
+async function sendClose({ connection, table }: TableScope, which: { snapshot: Buffer } | { takeRequestId: string }): Promise<void> {
+  try {
+    await connection.call(Kv.closeSnapshot, { table, ...which }, { timeoutMs: Math.min(CLOSE_TIMEOUT_MS, connection.timeoutMs) });
+  } catch (error) {
+    // The snapshot will expire, so the caller has nothing to do about a failure.
+    if (!(error instanceof AittaError)) throw error;
   }
 }

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
 from .. import _aio_runtime as runtime
 from .._arguments import Attachable, millis
+from ..errors import RejectedError
 from ..v1 import kv_pb2 as kv
 from .cluster import Cluster
 from .renewal import Renewed
@@ -43,8 +45,15 @@ class KeyLease(Renewed, Attachable):
         await self._end()
 
     async def _grant(self, lease_millis: int) -> None:
-        request = kv.GrantLeaseRequest(table=self._table, lease_millis=lease_millis)
-        self.id = (await self._extend("GrantLease", request, self._cluster.timeout)).lease
+        request = kv.GrantLeaseRequest(table=self._table, lease_millis=lease_millis, request_id=secrets.token_urlsafe(16))
+        try:
+            self.id = (await self._extend("GrantLease", request, self._cluster.timeout)).lease
+        except RejectedError as error:
+            # A node of release 0.7.0 rejects the request id.
+            if error.reason != "BAD_FIELD":
+                raise
+            request.ClearField("request_id")
+            self.id = (await self._extend("GrantLease", request, self._cluster.timeout)).lease
         self._check_open()
         self._counts_from = self._sent
         runtime.spawn(self._keep_renewing)

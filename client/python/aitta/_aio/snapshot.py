@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import logging
+import secrets
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 
 from .. import _aio_runtime as runtime
 from .._arguments import Data, millis
-from ..errors import AittaError
+from ..errors import AittaError, ClosedError, RejectedError
 from ..v1 import kv_pb2 as kv
 from .cluster import Cluster
 from .reader import Reader
@@ -26,15 +27,23 @@ async def take_snapshot(table: Reader, lifetime: float, keys: kv.KeyRange) -> As
     if request.lifetime_millis == 0:
         raise ValueError("lifetime must be above 0")
     cluster = table._cluster()
-    taken = await table._call("TakeSnapshot", request)
+    request.header.request_id = secrets.token_urlsafe(16)
+    closing = kv.CloseSnapshotRequest(table=table.name, take_request_id=request.header.request_id)
 
     async def close() -> None:
-        closing = kv.CloseSnapshotRequest(table=table.name, snapshot=taken.snapshot)
         try:
             await cluster.call("CloseSnapshot", closing, limit=min(_CLOSE_TIMEOUT, cluster.timeout))
         except AittaError as error:
             _log.info("A snapshot of the table %r was not closed, and will expire: %s", table.name, error)
 
+    try:
+        taken = await table._call("TakeSnapshot", request)
+    except BaseException as error:
+        # After a timeout or a cancellation, only the response may be missing. The caller does not wait any longer.
+        if not isinstance(error, (RejectedError, ClosedError)):
+            runtime.spawn(close)
+        raise
+    closing = kv.CloseSnapshotRequest(table=table.name, snapshot=taken.snapshot)
     try:
         yield Snapshot(table._cluster, table.name, taken)
     finally:

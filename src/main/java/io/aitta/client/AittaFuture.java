@@ -1,5 +1,7 @@
 package io.aitta.client;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ErrorReason;
@@ -9,6 +11,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -56,6 +59,20 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     /** @param convert runs where callbacks run, possibly twice. It may throw an {@link AittaException} */
     <U> AittaFuture<U> map(Function<T, U> convert) {
         return new AittaFuture<>(call, () -> convert.apply(result.get()), callbacks).followCall();
+    }
+
+    /** @param other starts the call that replaces this one if it fails for this reason. It runs on a client thread */
+    AittaFuture<T> orElse(ErrorReason reason, Supplier<AittaFuture<T>> other) {
+        var current = new AtomicReference<>(this);
+        var both = call.handle((_, failure) -> failure != null && AittaException.of(failure).reason() == reason)
+                .thenCompose(isReplaced -> {
+                    if (isReplaced) {
+                        current.set(other.get());
+                    }
+                    return requireNonNull(current.get()).call.handle((_, _) -> true);
+                });
+        both.whenComplete((_, _) -> requireNonNull(current.get()).call.cancel(false));
+        return new AittaFuture<>(both, () -> requireNonNull(current.get()).result.get(), callbacks).followCall();
     }
 
     private AittaFuture<T> followCall() {

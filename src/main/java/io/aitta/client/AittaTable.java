@@ -18,12 +18,14 @@ import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.MultiSetResponse;
 import io.aitta.proto.v1.PersistRequest;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetResponse;
 import io.aitta.proto.v1.TakeSnapshotRequest;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -144,11 +146,19 @@ public final class AittaTable extends TableReader {
      * @throws IllegalArgumentException if the lifetime is not positive
      */
     public Snapshot snapshot(KeyRange range, Duration lifetime) {
+        String requestId = UUID.randomUUID().toString();
         var request = TakeSnapshotRequest.newBuilder()
+                .setHeader(RequestHeader.newBuilder().setRequestId(requestId))
                 .setRange(range.toProto())
                 .setLifetimeMillis(Millis.of("a lifetime", lifetime));
-        return scope.begin(KvGrpc.getTakeSnapshotMethod(), range, request, reply -> new Snapshot(scope, reply))
-                .await();
+        var taking = scope.begin(KvGrpc.getTakeSnapshotMethod(), range, request, reply -> new Snapshot(scope, reply));
+        try {
+            return taking.await();
+        } catch (AittaException.Unavailable | AittaException.OutcomeUnknown unknown) {
+            // After an interrupt, the call is still in progress.
+            taking.whenComplete((_, _) -> scope.calls().beginInternal(Snapshot.closing(name(), requestId), scope.deadline()));
+            throw unknown;
+        }
     }
 
     /**
@@ -190,6 +200,12 @@ public final class AittaTable extends TableReader {
      */
     public AittaFuture<String> grantLease(Duration duration) {
         var request = GrantLeaseRequest.newBuilder().setTable(name()).setLeaseMillis(Millis.of("a lease", duration));
+        // A node of release 0.7.0 rejects the request id.
+        return grant(request.clone().setRequestId(UUID.randomUUID().toString()))
+                .orElse(ErrorReason.BAD_FIELD, () -> grant(request));
+    }
+
+    private AittaFuture<String> grant(GrantLeaseRequest.Builder request) {
         // A lease whose id has reached no client has no keys, and just ends.
         return scope.begin(new RetryableCall.Single<>(
                 KvGrpc.getGrantLeaseMethod(),

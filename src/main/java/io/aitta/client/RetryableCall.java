@@ -11,6 +11,7 @@ import io.aitta.common.SlotMap;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
+import io.aitta.proto.v1.TakeSnapshotRequest;
 import io.grpc.MethodDescriptor;
 import java.util.Optional;
 import java.util.function.Function;
@@ -86,7 +87,7 @@ abstract class RetryableCall<Q, R, T> {
 
         this.place = new Place(scope.table(), key.toByteArray());
         this.snapshot = scope.snapshot();
-        // A snapshot whose id has reached no client just expires, so taking one counts as a read.
+        // Taking a snapshot changes no key, so it counts as a read.
         boolean needsNoLevel = !snapshot.isEmpty() || method == KvGrpc.getTakeSnapshotMethod();
         this.isFast = !needsNoLevel && fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
         if (needsNoLevel) {
@@ -132,7 +133,9 @@ abstract class RetryableCall<Q, R, T> {
     /** Builds the request for one attempt. The cast is safe because the builder is of the method's request type. */
     @SuppressWarnings("unchecked")
     final Q request(RequestHeader header) {
-        if (fields != null) {
+        if (request instanceof TakeSnapshotRequest.Builder take) {
+            take.setHeader(header.toBuilder().setRequestId(take.getHeader().getRequestId()));
+        } else if (fields != null) {
             fields.header().set(request, header);
         }
         return (Q) request.build();

@@ -67,11 +67,20 @@ public final class Snapshot extends TableReader implements AutoCloseable {
     }
 
     static RetryableCall<?, ?, Void> closing(String table, ByteString id) {
+        return closing(table, id, CloseSnapshotRequest.newBuilder().setSnapshot(id));
+    }
+
+    /** Closes whatever a call with this request id has taken. */
+    static RetryableCall<?, ?, Void> closing(String table, String requestId) {
+        return closing(table, ByteString.EMPTY, CloseSnapshotRequest.newBuilder().setTakeRequestId(requestId));
+    }
+
+    private static RetryableCall<?, ?, Void> closing(String table, ByteString key, CloseSnapshotRequest.Builder request) {
         return new RetryableCall.Single<>(
                 KvGrpc.getCloseSnapshotMethod(),
                 IdempotencyLevel.IDEMPOTENT,
-                new Router.Place(table, id.toByteArray()),
-                CloseSnapshotRequest.newBuilder().setTable(table).setSnapshot(id),
+                new Router.Place(table, key.toByteArray()),
+                request.setTable(table),
                 _ -> null);
     }
 }

@@ -43,6 +43,9 @@ public enum Feature {
     /** Every orchestrator records the versions of the tables that it drops. Older nodes keep that record, so it is always written. */
     VERSION_FLOORS(7),
 
+    /** Pins that are renewed, or closed by a prefix of their names. A replica of release 0.7.0 would take a renewal for a close. */
+    RENEWED_PINS(8),
+
     /** Probes that confirm a primary for its strong reads, which a node of release 0.7.0 cannot decode. */
     CONFIRMED_READS(8);
 

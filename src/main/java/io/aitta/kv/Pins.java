@@ -24,13 +24,42 @@ public final class Pins {
 
     /** @param name random, so that no other snapshot has it */
     public static byte[] take(ByteString name, SlotRange slots, int lifetimeMillis) {
-        var pin = Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis);
+        return take(name, slots, lifetimeMillis, 0);
+    }
+
+    /** @param timeoutMillis the snapshot ends after this time unless it is {@linkplain #renew renewed}; 0 if it needs no renewal */
+    public static byte[] take(ByteString name, SlotRange slots, int lifetimeMillis, int timeoutMillis) {
+        var pin =
+                Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis).setTimeoutMillis(timeoutMillis);
         return encode(PinOperation.newBuilder().setPin(pin).setSlots(SlotRanges.encode(slots)));
+    }
+
+    /** For each partition of the snapshot. It extends no lifetime, and brings back no state that is gone. */
+    public static byte[] renew(ByteString name, int timeoutMillis) {
+        return encode(
+                PinOperation.newBuilder().setPin(Pin.newBuilder().setName(name).setTimeoutMillis(timeoutMillis)));
     }
 
     /** For each partition of the snapshot. It is safe to apply twice. */
     public static byte[] close(ByteString name) {
         return encode(PinOperation.newBuilder().setPin(Pin.newBuilder().setName(name)));
+    }
+
+    /** Like {@link #close}, for all snapshots whose names begin with the prefix. */
+    public static byte[] closeAll(ByteString prefix) {
+        return encode(PinOperation.newBuilder().setPin(closing(prefix)));
+    }
+
+    /**
+     * Undoes a {@link #take} whose outcome is unknown, under whichever name a turn has run it. Send it as that operation was sent,
+     * so that it cannot overtake it.
+     */
+    public static byte[] undo(ByteString name, SlotRange slots) {
+        return encode(PinOperation.newBuilder().setPin(closing(name)).setSlots(SlotRanges.encode(slots)));
+    }
+
+    private static Pin.Builder closing(ByteString prefix) {
+        return Pin.newBuilder().setName(prefix).setClosedPrefix(prefix);
     }
 
     private static byte[] encode(PinOperation.Builder pin) {

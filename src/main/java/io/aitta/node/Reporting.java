@@ -77,6 +77,7 @@ record Reporting(
                 .setMembership(membership())
                 .setRetention(disk.retention().lastReport())
                 .setBackup(frontend.backups().progress())
+                .addAllLimits(new SharedLimits(base, data, frontend).nearlyUsedUp())
                 .setLostFiles(lostFiles.map(LostFileRecovery::notice).orElse(""))
                 .setCorrupt(base.resources().corruption().isFound())
                 .build();

@@ -56,6 +56,7 @@ final class CheckRules {
             resources.eachDisk(resources::lowDisk);
             cluster.vitals().forEach(resources::fullHeap);
             cluster.vitals().forEach(resources::longGcPause);
+            resources.sharedLimits();
             if (minority.isEmpty()) {
                 advice();
             }

@@ -1,6 +1,7 @@
 package io.aitta.api.admin;
 
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_DISK;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_LIMIT;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_NODE;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_RETENTION;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
@@ -12,10 +13,13 @@ import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.DiskSpace;
 import io.aitta.proto.v1.NodeVitals;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 
-/** The rules of {@code aitta check} for a node's disks, its heap, and its budget for binlogs. */
+/** The rules of {@code aitta check} for a node's disks, its heap, its budget for binlogs, and the limits that clients share. */
 record ResourceChecks(ClusterState cluster, Findings findings) {
     private static final long MIB = 1 << 20;
 
@@ -80,6 +84,29 @@ record ResourceChecks(ClusterState cluster, Findings findings) {
                     vitals.getLongGcPauseMillis());
             findings.about(CHECK_VERDICT_HEALTHY, CHECK_KIND_NODE, vitals.getNode(), message);
         }
+    }
+
+    /** Reports the limits that are nearly used up. Several nodes report that of a table, which is one finding. */
+    void sharedLimits() {
+        var reported = new HashSet<List<String>>();
+        new TreeMap<>(cluster.reports().nodes()).forEach((node, report) -> {
+            for (var usage : report.getLimitsList()) {
+                String message = String.format(
+                        Locale.ROOT,
+                        "has %,d of at most %,d %s. %s",
+                        usage.getUsed(),
+                        usage.getLimit(),
+                        usage.getWhat(),
+                        usage.getAdvice());
+                String table = usage.getTable();
+                if (table.isEmpty()) {
+                    findings.about(CHECK_VERDICT_DEGRADED, CHECK_KIND_LIMIT, node.value(), message);
+                } else if (reported.add(List.of(table, usage.getWhat()))) {
+                    findings.add(CHECK_VERDICT_DEGRADED, CHECK_KIND_LIMIT, "table " + table + " " + message)
+                            .setTable(table);
+                }
+            }
+        });
     }
 
     private static String left(DiskSpace disk) {

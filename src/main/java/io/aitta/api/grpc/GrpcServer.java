@@ -15,6 +15,8 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.locks.LeaseService;
 import io.aitta.api.locks.LockService;
 import io.aitta.api.locks.ReaperService;
+import io.aitta.api.scan.ListingSnapshots;
+import io.aitta.api.scan.SnapshotService;
 import io.aitta.api.watch.BackupService;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.types.CollectionCodec;
@@ -24,6 +26,7 @@ import io.aitta.platform.config.BindFailures;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.metrics.Metrics;
+import io.aitta.platform.security.ConnectionGate;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AdminProto;
@@ -82,6 +85,7 @@ public final class GrpcServer {
     private final AdmissionControl admission;
     private final SharedKillSwitch streams;
     private final GrpcAuthorizer authorizer;
+    private final ReaperService reaper;
     private final Executor dispatcher;
 
     private GrpcServer(
@@ -91,6 +95,7 @@ public final class GrpcServer {
             AdmissionControl admission,
             SharedKillSwitch streams,
             GrpcAuthorizer authorizer,
+            ReaperService reaper,
             Executor dispatcher) {
         this.rpcs = rpcs.stream().collect(Collectors.toMap(rpc -> rpc.method, rpc -> rpc));
         this.listener = listener;
@@ -98,6 +103,7 @@ public final class GrpcServer {
         this.admission = admission;
         this.streams = streams;
         this.authorizer = authorizer;
+        this.reaper = reaper;
         this.dispatcher = dispatcher;
     }
 
@@ -144,6 +150,9 @@ public final class GrpcServer {
         services.metrics()
                 .requests()
                 .setKnownTables(name -> services.routing().now().hasTable(name));
+        var validator = new RequestValidator(admission.limits());
+        var listings = ListingSnapshots.of(
+                new SnapshotService(services.partitions(), services.routing(), validator), system.executionContext());
         var kv = KvService.factory(
                 services.partitions(),
                 services.changes(),
@@ -151,12 +160,13 @@ public final class GrpcServer {
                 services.collections(),
                 services.routing(),
                 admission.limits(),
+                listings,
                 system.executionContext());
         var leases = new LeaseService(
                 kv,
                 services.partitions(),
                 services.routing(),
-                new RequestValidator(admission.limits()),
+                validator,
                 system.executionContext());
         var locks = new LockService(leases, services.changes());
         var rpcs = bind(services, kv, locks, recorder);
@@ -175,10 +185,15 @@ public final class GrpcServer {
             if (failure != null) {
                 throw BindFailures.explained(host, settings.port(), "--grpc-port", failure);
             }
-            Source.tick(ReaperService.INTERVAL, ReaperService.INTERVAL, new ReaperService(leases))
+            var reaper = new ReaperService(leases);
+            Source.tick(ReaperService.INTERVAL, ReaperService.INTERVAL, reaper)
                     .via(streams.flow())
                     .runForeach(ReaperService::tick, system);
-            return new GrpcServer(rpcs, listener, binding, admission, streams, authorizer, system.executionContext());
+            Source.tick(ListingSnapshots.INTERVAL, ListingSnapshots.INTERVAL, listings)
+                    .via(streams.flow())
+                    .runForeach(ListingSnapshots::tick, system);
+            return new GrpcServer(
+                    rpcs, listener, binding, admission, streams, authorizer, reaper, system.executionContext());
         });
     }
 
@@ -230,6 +245,15 @@ public final class GrpcServer {
                             return rpc.callUnary(message, call);
                         },
                         dispatcher);
+    }
+
+    public ConnectionGate gate() {
+        return listener.gate();
+    }
+
+    /** See {@link ReaperService#usedBytes}. */
+    public Map<String, Long> leaseBytes() {
+        return reaper.usedBytes();
     }
 
     /** The bound address, with the actual port number if an ephemeral port was configured. */

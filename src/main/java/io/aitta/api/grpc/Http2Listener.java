@@ -8,6 +8,7 @@ import io.aitta.api.TlsLayer;
 import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.internals.Http2Engine;
 import io.aitta.platform.internals.HttpConnections;
+import io.aitta.platform.security.ConnectionGate;
 import io.aitta.platform.security.Tls;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -92,6 +93,10 @@ final class Http2Listener {
         engine = new Http2Engine(system, http);
         limit = new ConnectionLimit(settings.connections(), tls.isEmpty(), materializer);
         connections = new HttpConnections(system, system.dispatcher());
+    }
+
+    ConnectionGate gate() {
+        return limit.gate();
     }
 
     CompletionStage<Tcp.ServerBinding> bind(String host) {

@@ -11,6 +11,7 @@ import io.aitta.api.keys.Reads;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
 import io.aitta.api.locks.LeaseService;
+import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.scan.SnapshotService;
@@ -104,6 +105,7 @@ record KvService(
         ScanService scans,
         RangeService ranges,
         SnapshotService snapshots,
+        ListingSnapshots listings,
         WatchService watches,
         ExpiryClock clock,
         Executor threads,
@@ -116,6 +118,7 @@ record KvService(
             CollectionCodec collections,
             Routing routing,
             LimitSettings limits,
+            ListingSnapshots listings,
             Executor threads) {
         var validator = new RequestValidator(limits);
         var clock = new ExpiryClock(partitions);
@@ -136,6 +139,7 @@ record KvService(
                 scans,
                 ranges,
                 snapshots,
+                listings,
                 watches,
                 clock,
                 threads,
@@ -361,7 +365,7 @@ record KvService(
     @Override
     public Source<WatchResponse, NotUsed> watch(WatchRequest request) {
         return Listings.lists(request)
-                ? new Listings(snapshots, scans, watches).watch(request, call)
+                ? new Listings(snapshots, listings, scans, watches).watch(request, call)
                 : watches.watch(request, call);
     }
 

@@ -6,6 +6,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableSnapshot;
+import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.scan.SnapshotService;
 import io.aitta.api.watch.WatchService;
@@ -21,10 +22,6 @@ import io.aitta.proto.v1.ScanResponse;
 import io.aitta.proto.v1.TakeSnapshotRequest;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
-import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.pf.PFBuilder;
 import org.apache.pekko.stream.javadsl.Source;
@@ -33,14 +30,9 @@ import org.apache.pekko.stream.javadsl.Source;
  * Watches that first list their keys: a snapshot, an ordered scan at it, and a watch from its position. A token from the listing
  * has the snapshot and the scan's cursor, so a client resumes a listing as it resumes any watch. Throws {@link ApiException}.
  */
-record Listings(SnapshotService snapshots, ScanService scans, WatchService watches) {
+record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService scans, WatchService watches) {
     /** The first byte of a listing's token. That of any other token is a small version number. */
     private static final ByteString MARK = ByteString.copyFromUtf8("L");
-
-    private static final Duration LIFETIME = Duration.ofMinutes(10);
-
-    /** How long a snapshot outlives a listing of several pages, whose last pages may never reach the client. */
-    private static final Duration RESUME_PERIOD = Duration.ofSeconds(30);
 
     /** Whether a request begins or continues a listing. */
     static boolean lists(WatchRequest request) {
@@ -55,8 +47,16 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
         // Until the first page, a client's token begins the listing anew, so a listing of one page needs its snapshot
         // no longer.
         var established = Source.single(withToken(WatchResponse.newBuilder(), from));
-        var responses = Source.lazyCompletionStage(() -> withSnapshot(from, request, call))
-                .flatMapConcat(start -> established.concat(listThenWatch(request, start, call)));
+        var responses = Source.lazySource(() -> {
+                    var hold = hold(from, request, call);
+                    var taken = hold.snapshot().exceptionally(failure -> {
+                        throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
+                    });
+                    return Source.completionStage(taken)
+                            .flatMapConcat(snapshot -> established.concat(listThenWatch(request, snapshot, from, hold, call)))
+                            .watchTermination((_, done) -> done.whenComplete((_, _) -> hold.release()));
+                })
+                .mapMaterializedValue(_ -> NotUsed.getInstance());
         return responses.mapError(new PFBuilder<Throwable, Throwable>()
                 .matchAny(failure -> ofWatch(ApiException.of(failure)))
                 .build());
@@ -74,29 +74,17 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
         return response.setToken(MARK.concat(token.toByteString())).build();
     }
 
-    private CompletionStage<ListingToken> withSnapshot(ListingToken from, WatchRequest request, Call call) {
+    private ListingSnapshots.Hold hold(ListingToken from, WatchRequest request, Call call) {
         if (!from.getSnapshot().isEmpty()) {
-            return CompletableFuture.completedFuture(from);
+            return shared.resume(
+                    TableSnapshot.decode(from.getSnapshot(), scans.routing().now().table(request.getTable())));
         }
-        var table = scans.routing().now().table(request.getTable());
-        return scans.routing()
-                .acrossSwitch(table, call.deadlineNanos(), routes -> snapshots.take(snapshotOf(request), call))
-                .handle((taken, failure) -> {
-                    if (failure != null) {
-                        throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
-                    }
-                    return ListingToken.newBuilder()
-                            .setSnapshot(taken.getSnapshot())
-                            .build();
-                });
-    }
-
-    private TakeSnapshotRequest snapshotOf(WatchRequest request) {
-        return TakeSnapshotRequest.newBuilder()
+        var wanted = TakeSnapshotRequest.newBuilder()
                 .setTable(request.getTable())
                 .setRange(rangeOf(request))
-                .setLifetimeMillis(LIFETIME.toMillis())
                 .build();
+        var table = snapshots.tableOf(wanted);
+        return shared.begin(table, snapshots.slotsOf(wanted, table), call.deadlineNanos());
     }
 
     private KeyRange rangeOf(WatchRequest request) {
@@ -108,40 +96,36 @@ record Listings(SnapshotService snapshots, ScanService scans, WatchService watch
         return range.build();
     }
 
-    private Source<WatchResponse, NotUsed> listThenWatch(WatchRequest request, ListingToken from, Call call) {
-        var snapshot =
-                TableSnapshot.decode(from.getSnapshot(), scans.routing().now().table(request.getTable()));
+    private Source<WatchResponse, NotUsed> listThenWatch(
+            WatchRequest request, TableSnapshot snapshot, ListingToken from, ListingSnapshots.Hold hold, Call call) {
+        // A cursor is valid only with the very bytes of its snapshot.
+        var start = from.getSnapshot().isEmpty()
+                ? ListingToken.newBuilder().setSnapshot(snapshot.encode()).build()
+                : from;
         ByteString afterListing = snapshot.positions().encode();
         var scan = ScanRequest.newBuilder()
-                .setHeader(RequestHeader.newBuilder().setSnapshot(from.getSnapshot()))
+                .setHeader(RequestHeader.newBuilder().setSnapshot(start.getSnapshot()))
                 .setTable(request.getTable())
                 .setRange(rangeOf(request))
                 .setOrdered(true)
-                .setCursor(from.getCursor());
+                .setCursor(start.getCursor());
         return scans.scan(scan.build(), call)
-                .zipWithIndex()
-                .map(numbered -> {
-                    ScanResponse page = numbered.first();
+                .map(page -> {
                     var response = WatchResponse.newBuilder();
                     page.getEntriesList().forEach(entry -> response.addEvents(eventOf(entry)));
                     if (!page.getCursor().isEmpty()) {
+                        hold.sendsCursor();
                         return withToken(
                                 response,
-                                from.toBuilder().setCursor(page.getCursor()).build());
+                                start.toBuilder().setCursor(page.getCursor()).build());
                     }
-                    discard(snapshot, numbered.second() > 0 || !from.getCursor().isEmpty());
+                    hold.release();
                     return response.addEvents(Event.newBuilder().setKind(Event.Kind.KIND_END_OF_LISTING))
                             .setToken(afterListing)
                             .build();
                 })
                 .concatLazy(Source.lazySource(() ->
                         watches.watch(request.toBuilder().setToken(afterListing).build(), call)));
-    }
-
-    /** @param hasSentCursor whether the client may have a token that needs the snapshot */
-    private void discard(TableSnapshot snapshot, boolean hasSentCursor) {
-        CompletableFuture.delayedExecutor(hasSentCursor ? RESUME_PERIOD.toSeconds() : 0, TimeUnit.SECONDS)
-                .execute(() -> snapshots.discard(snapshot));
     }
 
     private Event eventOf(ScanEntry entry) {

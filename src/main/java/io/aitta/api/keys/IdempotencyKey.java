@@ -18,6 +18,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RequestHeader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Optional;
 
 /**
  * The {@code request_id} of a write, by which its partitions recognize a retry. They get only a hash of the user, the id and the
@@ -26,7 +27,7 @@ import java.io.UncheckedIOException;
 public final class IdempotencyKey {
     private static final String FIELD = "header.request_id";
     private static final int MAX_BYTES = 128;
-    private static final IdempotencyKey NONE = new IdempotencyKey("", "", 0, false);
+    public static final IdempotencyKey NONE = new IdempotencyKey("", "", 0, false);
 
     private final String user;
     private final String id;
@@ -56,18 +57,31 @@ public final class IdempotencyKey {
         } else if (id.isEmpty()) {
             return NONE;
         }
+        return of(id, FIELD, fingerprintOf(request), table, call);
+    }
+
+    /**
+     * The key of a request that is safe to repeat even without an id, and uses one only to hold nothing twice.
+     *
+     * @throws ApiException if the id is too long
+     */
+    public static IdempotencyKey ofRepeatable(String id, String field, TableRoutes table, Call call) {
+        return id.isEmpty() ? NONE : of(id, field, 0, table, call);
+    }
+
+    private static IdempotencyKey of(String id, String field, long fingerprint, TableRoutes table, Call call) {
         int bytes = id.getBytes(UTF_8).length;
         if (bytes > MAX_BYTES) {
             throw ApiException.inField(
                             ErrorReason.BAD_REQUEST_ID,
-                            FIELD,
+                            field,
                             "a request id has at most " + MAX_BYTES + " bytes, not " + bytes + "; use a random UUID")
                     .asFinal();
         }
         return new IdempotencyKey(
                 call.context().user(),
                 id,
-                fingerprintOf(request),
+                fingerprint,
                 Feature.ALTERNATING_REQUEST_WINDOWS.isEnabledAt(table.clusterVersion()));
     }
 
@@ -96,6 +110,13 @@ public final class IdempotencyKey {
         return id.isEmpty()
                 ? operation
                 : Operations.with(operation, Operation.newBuilder().setRequestId(requestId(firstKey, repetition)));
+    }
+
+    /** The n-th of a series of 16-byte hashes that all attempts of the request share; empty if it has no id. */
+    public Optional<ByteString> hash(int n) {
+        return id.isEmpty()
+                ? Optional.empty()
+                : Optional.of(requestId(ByteString.EMPTY, n).getHash());
     }
 
     private RequestId requestId(ByteString firstKey, int repetition) {

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
 
 /**
  * Grants, renews and ends the leases of keys. Like a lock, such a lease has a key in its table, and a {@link LeaseRecord} in
@@ -71,40 +72,75 @@ public record KeyLeases(Environment environment) {
         return claim.getHolder().equals(ENDED);
     }
 
-    /** Creates a lease with a new id. The record comes first, so that a grant which fails halfway is cleaned up. */
-    public CompletionStage<?> grant(LockKeys keys) {
+    /**
+     * Creates a lease, or extends the one that another attempt of the same request has created. The record comes first, so that a
+     * grant which fails halfway is cleaned up.
+     *
+     * @param onUnshared gets each version of the record that no other attempt can rely on, for {@link #withdraw}
+     * @return false if the lease has ended
+     */
+    public CompletionStage<Boolean> grant(LockKeys keys, LongConsumer onUnshared) {
         var record = new LeaseRecord(keys);
-        Claim claim = alive(keys);
         return run(record.read(0))
                 .thenCompose(read -> {
-                    if (LeaseRecord.numberIn(read.getResults(1).getValue()) >= LeaseRecord.MAX_TABLE_BYTES) {
+                    if (!read.getResults(0).getExisted()
+                            && LeaseRecord.numberIn(read.getResults(1).getValue()) >= LeaseRecord.MAX_TABLE_BYTES) {
                         throw ApiException.of(
                                 ErrorReason.LEASE_LIMIT,
                                 "table '" + keys.table()
                                         + "' has too many leases and locks; revoke some, attach more keys"
                                         + " to each lease, or use another table");
                     }
-                    return run(record.replace(0, Optional.empty(), Optional.of(claim)));
+                    return run(record.replace(0, Optional.empty(), Optional.of(alive(keys))));
                 })
-                .thenCompose(written -> environment.run(
-                        keys.table(), operationOn(keys).setCreate(true).build()))
-                // If that write was slow, the lease may have ended before it. Nothing would delete its keys then.
-                .thenCompose(created -> renewRecord(keys))
-                .thenCompose(isAlive -> isAlive
-                        ? completedFuture(null)
-                        : deleteKeys(keys).thenAccept(deleted -> {
-                            throw ApiException.of(
-                                    ErrorReason.OVERLOADED, "the lease ended while it was being granted; try again");
-                        }));
+                .thenCompose(written -> {
+                    if (written.getSucceeded()) {
+                        onUnshared.accept(written.getVersion());
+                    }
+                    return environment
+                            .run(keys.table(), operationOn(keys).setCreate(true).build())
+                            // If that write was slow, the lease may have ended before it. Nothing would delete its keys then.
+                            .thenCompose(created -> exists(keys))
+                            .thenCompose(exists ->
+                                    exists ? renewGranted(keys, written, onUnshared) : completedFuture(false));
+                })
+                .thenCompose(isAlive ->
+                        isAlive ? completedFuture(true) : revoke(keys).thenApply(revoked -> false));
+    }
+
+    private CompletionStage<Boolean> renewGranted(LockKeys keys, TransactionResponse written, LongConsumer onUnshared) {
+        if (!written.getSucceeded()) {
+            return renewRecord(keys);
+        }
+        var ifUnchanged = keys.lease().renewal(alive(keys), true).toBuilder()
+                .addCompares(LockKeys.hasVersion(keys.lease().key(), written.getVersion()));
+        return run(ifUnchanged).thenCompose(renewed -> {
+            if (!renewed.getSucceeded()) {
+                return renewRecord(keys);
+            }
+            onUnshared.accept(renewed.getVersion());
+            return completedFuture(true);
+        });
+    }
+
+    /**
+     * Ends a lease whose grant has reached no client, unless its record has changed since this version. Another attempt of the same
+     * request has then renewed it, and may have delivered it.
+     */
+    CompletionStage<?> withdraw(LockKeys keys, long version) {
+        return expire(keys, alive(keys), version, environment.recoveries(), false);
     }
 
     /** Returns whether the lease is alive. It also needs its key, which a drop or a restore may have taken away. */
     public CompletionStage<Boolean> keepAlive(LockKeys keys) {
+        return exists(keys).thenCompose(exists -> exists ? renewRecord(keys) : completedFuture(false));
+    }
+
+    private CompletionStage<Boolean> exists(LockKeys keys) {
         var exists = Compare.newBuilder()
                 .setKey(keys.key())
                 .setCondition(Condition.newBuilder().setExists(true));
-        return run(keys.transaction().addCompares(exists))
-                .thenCompose(read -> read.getSucceeded() ? renewRecord(keys) : completedFuture(false));
+        return run(keys.transaction().addCompares(exists)).thenApply(TransactionResponse::getSucceeded);
     }
 
     private CompletionStage<Boolean> renewRecord(LockKeys keys) {

@@ -6,6 +6,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.TableRoutes;
+import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.LeaseId;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.RequestValidator;
@@ -35,10 +36,12 @@ import io.aitta.proto.v1.RevokeLeaseResponse;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -57,20 +60,61 @@ public record LeaseService(
     static final long MIN_LEASE_MILLIS = 1_000;
     static final long MAX_LEASE_MILLIS = 86_400_000;
 
+    /** How many leases a request id names. A later one is granted only when the earlier ones have ended. */
+    private static final int LEASES_OF_REQUEST = 4;
+
+    /** For each step that ends a lease whose grant has reached no client. If one fails, the lease ends with its duration. */
+    private static final Duration WITHDRAW_TIMEOUT = Duration.ofSeconds(10);
+
     private static final SecureRandom RANDOM = new SecureRandom();
 
     public CompletionStage<GrantLeaseResponse> grant(GrantLeaseRequest request, Call call) {
-        checkTable(request.getTable(), "GrantLease");
+        TableRoutes table = checkTable(request.getTable(), "GrantLease");
         long millis = request.getLeaseMillis();
         if (millis < MIN_LEASE_MILLIS || millis > MAX_LEASE_MILLIS) {
             throw ApiException.inField(
                     ErrorReason.BAD_LEASE, "lease_millis", "a lease must last between one second and one day");
         }
-        var id = LeaseId.of(RANDOM.nextLong(), (int) millis, call.context().user());
-        return keyLeases(() -> call)
-                .grant(KeyLeases.keysOf(request.getTable(), id))
-                .thenApply(granted ->
+        var key = IdempotencyKey.ofRepeatable(request.getRequestId(), "request_id", table, call);
+        return grant(request, key, 0, call)
+                .thenApply(id ->
                         GrantLeaseResponse.newBuilder().setLease(id.text()).build());
+    }
+
+    /**
+     * All attempts of a request derive the same ids from its request id, so they find each other's lease. The table remembers that
+     * it has created a lease for that request id. So a late attempt cannot bring back one that has ended, whose holder would then
+     * renew it and miss the loss of its keys.
+     *
+     * @param ended how many of the request's leases have ended
+     */
+    private CompletionStage<LeaseId> grant(GrantLeaseRequest request, IdempotencyKey key, int ended, Call call) {
+        Optional<Long> derived = key.hash(ended)
+                .filter(_ -> ended < LEASES_OF_REQUEST)
+                .map(hash -> hash.asReadOnlyByteBuffer().getLong());
+        var id = LeaseId.of(
+                derived.orElseGet(RANDOM::nextLong),
+                (int) request.getLeaseMillis(),
+                call.context().user());
+        LockKeys keys = KeyLeases.keysOf(request.getTable(), id);
+        var unshared = new AtomicLong();
+        return keyLeases(() -> call, key)
+                .grant(keys, unshared::set)
+                .whenComplete((_, failure) -> {
+                    if (unshared.get() != 0 && (failure != null || call.context().isCancelled())) {
+                        keyLeases(() -> Call.ofOtherPort(System.nanoTime() + WITHDRAW_TIMEOUT.toNanos()))
+                                .withdraw(keys, unshared.get());
+                    }
+                })
+                .thenCompose(isAlive -> {
+                    if (isAlive) {
+                        return completedFuture(id);
+                    } else if (derived.isPresent()) {
+                        return grant(request, key, ended + 1, call);
+                    }
+                    throw ApiException.of(
+                            ErrorReason.OVERLOADED, "the lease ended while it was being granted; try again");
+                });
     }
 
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request, Call call) {
@@ -90,9 +134,10 @@ public record LeaseService(
                 .orElseGet(() -> completedFuture(response));
     }
 
-    private void checkTable(String name, String method) {
+    private TableRoutes checkTable(String name, String method) {
         TableRoutes table = validator.writable(name, RequestHeader.getDefaultInstance(), routing.now());
         validator.feature(Feature.KEY_LEASES, method, table);
+        return table;
     }
 
     /** Empty for the lease of another user, which the caller cannot tell from one that has ended. */
@@ -104,6 +149,11 @@ public record LeaseService(
 
     /** @param calls supplies the call of each step */
     KeyLeases keyLeases(Supplier<Call> calls) {
+        return keyLeases(calls, IdempotencyKey.NONE);
+    }
+
+    /** @param ofGrant identifies the step that creates a lease */
+    private KeyLeases keyLeases(Supplier<Call> calls, IdempotencyKey ofGrant) {
         return new KeyLeases(new KeyLeases.Environment() {
             @Override
             public CompletionStage<TransactionResponse> run(TransactionRequest request) {
@@ -118,7 +168,8 @@ public record LeaseService(
             @Override
             public CompletionStage<LeaseOutcome> run(String table, LeaseOperation operation) {
                 Call call = calls.get();
-                return inTable(table, call, routes -> write(routes, operation, call));
+                var key = operation.hasCreate() ? ofGrant : IdempotencyKey.NONE;
+                return inTable(table, call, routes -> write(routes, operation, key, call));
             }
 
             @Override
@@ -132,10 +183,12 @@ public record LeaseService(
         return step(() -> routing.acrossSwitch(routing.now().table(table), call.deadlineNanos(), attempt));
     }
 
-    private CompletionStage<LeaseOutcome> write(TableRoutes table, LeaseOperation lease, Call call) {
-        SlotRange slots = KeySlots.of(LeaseMembers.keysOf(lease));
-        byte[] operation =
-                Operations.encode(Operation.newBuilder().setLease(lease).setTable(validator.settings(table)), null);
+    private CompletionStage<LeaseOutcome> write(TableRoutes table, LeaseOperation lease, IdempotencyKey key, Call call) {
+        var keys = LeaseMembers.keysOf(lease);
+        SlotRange slots = KeySlots.of(keys);
+        byte[] operation = Operations.encode(
+                key.addTo(Operation.newBuilder().setLease(lease).setTable(validator.settings(table)), keys.getFirst()),
+                null);
         var writes = call.inOrder(List.of(Write.toKeys(table.idOf(slots), slots, operation)));
         return partitions
                 .writeAll(writes, Acknowledgement.QUORUM, call.deadlineNanos())

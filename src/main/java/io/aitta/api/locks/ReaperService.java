@@ -20,6 +20,7 @@ import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -35,6 +36,8 @@ import org.slf4j.LoggerFactory;
 public final class ReaperService {
     /** How often {@link #tick} must be called. */
     public static final Duration INTERVAL = Duration.ofSeconds(1);
+
+    public static final long MAX_TABLE_BYTES = LeaseRecord.MAX_TABLE_BYTES;
 
     private static final Logger LOG = LoggerFactory.getLogger(ReaperService.class);
 
@@ -66,6 +69,8 @@ public final class ReaperService {
     /** An index at which {@code _meta} had no lease records. While it stays there, a pass needs no scan. */
     private volatile long idleIndex = -1;
 
+    private volatile Map<String, Long> usedBytes = Map.of();
+
     public ReaperService(LeaseService service) {
         this.service = service;
         keyLeases = service.keyLeases(ReaperService::newCall);
@@ -75,10 +80,19 @@ public final class ReaperService {
         return Call.ofOtherPort(System.nanoTime() + DEADLINE.toNanos());
     }
 
+    /**
+     * The size of each table's lease records in the last pass, which {@link #MAX_TABLE_BYTES} limits. Empty on a node without a
+     * replica of {@code _meta}.
+     */
+    public Map<String, Long> usedBytes() {
+        return usedBytes;
+    }
+
     /** Begins what is due. Does not block. */
     public void tick() {
         long index = service.partitions().localAppliedIndex(PartitionId.META);
         if (index < 0 || !service.hasRecords()) {
+            usedBytes = Map.of();
             return;
         }
         if (index != idleIndex && isReaping.compareAndSet(false, true)) {
@@ -97,6 +111,7 @@ public final class ReaperService {
                         rows -> {
                             int recoveries = service.recoveries();
                             idleIndex = rows.isEmpty() && recoveries == 0 ? index : -1;
+                            usedBytes = LeaseRecord.usedBytesIn(rows);
                             return reaper.reap(rows, System.nanoTime(), recoveries, leases, keyLeases);
                         },
                         service.threads())

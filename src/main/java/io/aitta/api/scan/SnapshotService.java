@@ -9,8 +9,10 @@ import io.aitta.api.TableRoutes;
 import io.aitta.api.TableSnapshot;
 import io.aitta.api.WatchPosition;
 import io.aitta.api.WatchToken;
+import io.aitta.api.keys.IdempotencyKey;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Pins;
@@ -20,6 +22,7 @@ import io.aitta.partition.replica.requests.PinnedReply;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.Response;
 import io.aitta.partition.replica.requests.Write;
+import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
 import io.aitta.proto.v1.CloseSnapshotRequest;
@@ -33,12 +36,17 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
  * Takes and closes the snapshots of tables. One operation makes the replicas {@linkplain Pins pin} their states. Each primary is
  * then asked for what it has pinned, because it declines a pin at its limit, and its position is part of the {@link TableSnapshot}.
- * Methods throw {@link ApiException}, or fail their stages with one.
+ *
+ * <p>A name begins with a hash of the request id, and ends with random bytes. So each attempt of a request has its own snapshot, and
+ * can close it without harming another attempt. A client closes by the hash, and so also what the attempts with lost responses took.
+ *
+ * <p>Methods throw {@link ApiException}, or fail their stages with one.
  */
 public record SnapshotService(PartitionAccess partitions, Routing routing, RequestValidator checks) {
     private static final Duration DEFAULT_LIFETIME = Duration.ofMinutes(5);
@@ -50,22 +58,20 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
     /** Whoever knows a name can close its snapshot. */
     private static final SecureRandom NAMES = new SecureRandom();
 
-    private static final int NAME_BYTES = 16;
+    private static final int REQUEST_BYTES = 16;
+    private static final int ATTEMPT_BYTES = 8;
 
     private record Part(int partition, PinnedReply.Values state) {}
 
     public CompletionStage<TakeSnapshotResponse> take(TakeSnapshotRequest request, Call call) {
-        TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-        TableSnapshot.requireEnabled(table);
-        SlotRange slots =
-                ResolvedRange.of(request.getRange(), table, checks.limits()).slots();
-        byte[] name = new byte[NAME_BYTES];
-        NAMES.nextBytes(name);
-        byte[] pin = Pins.take(ByteString.copyFrom(name), slots, lifetimeMillis(request));
-        var write = Write.toKeys(table.idOf(slots), slots, pin);
-        return partitions
-                .writeAll(call.inOrder(List.of(write)), Acknowledgement.QUORUM, call.deadlineNanos())
-                .thenCompose(done -> confirm(done.getFirst(), table, slots, call))
+        TableRoutes table = tableOf(request);
+        SlotRange slots = slotsOf(request, table);
+        ByteString name = IdempotencyKey.ofRepeatable(
+                        request.getHeader().getRequestId(), "header.request_id", table, call)
+                .hash(0)
+                .orElseGet(() -> random(REQUEST_BYTES))
+                .concat(random(ATTEMPT_BYTES));
+        return take(table, slots, name, Pins.take(name, slots, lifetimeMillis(request)), call)
                 .thenApply(snapshot -> TakeSnapshotResponse.newBuilder()
                         .setHeader(routing.now()
                                 .header(snapshot.positions().positions().stream()
@@ -74,6 +80,58 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                         .setSnapshot(snapshot.encode())
                         .setWatchToken(snapshot.positions().encode())
                         .build());
+    }
+
+    /** The table of a request, if it can have snapshots. */
+    public TableRoutes tableOf(TakeSnapshotRequest request) {
+        TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
+        TableSnapshot.requireEnabled(table);
+        return table;
+    }
+
+    /** The slots that the request's snapshot must have. */
+    public SlotRange slotsOf(TakeSnapshotRequest request, TableRoutes table) {
+        return ResolvedRange.of(request.getRange(), table, checks.limits()).slots();
+    }
+
+    /**
+     * Takes a snapshot for this node's own use. It ends after the timeout unless it is {@linkplain #renew renewed}, so it does not
+     * outlive the node for long. Without {@link Feature#RENEWED_PINS}, only its lifetime counts.
+     */
+    CompletionStage<TableSnapshot> takeRenewed(
+            TableRoutes table, SlotRange slots, Duration lifetime, Duration timeout, long deadlineNanos) {
+        table.requireInService();
+        ByteString name = random(REQUEST_BYTES + ATTEMPT_BYTES);
+        byte[] pin = Pins.take(name, slots, (int) lifetime.toMillis(), renews(table) ? (int) timeout.toMillis() : 0);
+        return take(table, slots, name, pin, Call.ofOtherPort(deadlineNanos));
+    }
+
+    private CompletionStage<TableSnapshot> take(
+            TableRoutes table, SlotRange slots, ByteString name, byte[] pin, Call call) {
+        return send(table, slots, pin, call, call.deadlineNanos()).thenCompose(pinned -> {
+            if (pinned.reply() instanceof WriteReply.Unknown && renews(table)) {
+                send(table, slots, Pins.undo(name, slots), call, laterDeadline());
+            }
+            return confirm(pinned, table, slots, call);
+        });
+    }
+
+    private CompletionStage<Response> send(
+            TableRoutes table, SlotRange slots, byte[] operation, Call call, long deadlineNanos) {
+        var write = Write.toKeys(table.idOf(slots), slots, operation);
+        return partitions
+                .writeAll(call.inOrder(List.of(write)), Acknowledgement.QUORUM, deadlineNanos)
+                .thenApply(List::getFirst);
+    }
+
+    private static boolean renews(TableRoutes table) {
+        return Feature.RENEWED_PINS.isEnabledAt(table.clusterVersion());
+    }
+
+    private static ByteString random(int size) {
+        byte[] bytes = new byte[size];
+        NAMES.nextBytes(bytes);
+        return ByteString.copyFrom(bytes);
     }
 
     private static int lifetimeMillis(TakeSnapshotRequest request) {
@@ -106,7 +164,7 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                         parts.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((snapshot, failure) -> {
                     if (failure != null || call.context().isCancelled()) {
-                        close(table, name, entries.stream().map(PartitionIndex::getPartition), laterDeadline());
+                        sendToEach(table, entries.stream().map(PartitionIndex::getPartition), Pins.close(name), laterDeadline());
                     }
                 });
     }
@@ -142,40 +200,72 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
 
     public CompletionStage<CloseSnapshotResponse> close(CloseSnapshotRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
-        var closed = CloseSnapshotResponse.getDefaultInstance();
-        TableSnapshot snapshot;
-        try {
-            snapshot = TableSnapshot.decode(request.getSnapshot(), table);
-        } catch (ApiException error) {
-            if (error.reason() == ErrorReason.SNAPSHOT_EXPIRED) {
-                return CompletableFuture.completedFuture(closed);
-            }
-            throw error;
-        }
-        return close(snapshot, call.deadlineNanos()).thenApply(done -> {
+        var closing = request.getTakeRequestId().isEmpty()
+                ? closeKnown(request.getSnapshot(), table, call)
+                : closeUnknown(request, table, call);
+        return closing.thenApply(done -> {
             done.forEach(response -> PartitionRequest.outcome(response.reply(), Outcome.getDefaultInstance(), call));
-            return closed;
+            return CloseSnapshotResponse.getDefaultInstance();
         });
     }
 
+    private CompletionStage<List<Response>> closeKnown(ByteString encoded, TableRoutes table, Call call) {
+        TableSnapshot snapshot;
+        try {
+            snapshot = TableSnapshot.decode(encoded, table);
+        } catch (ApiException error) {
+            if (error.reason() == ErrorReason.SNAPSHOT_EXPIRED) {
+                return CompletableFuture.completedFuture(List.of());
+            }
+            throw error;
+        }
+        ByteString name = snapshot.name();
+        // A shorter name is made up, and as a prefix it would close the snapshots of others.
+        byte[] close = renews(table) && name.size() >= REQUEST_BYTES
+                ? Pins.closeAll(name.substring(0, REQUEST_BYTES))
+                : Pins.close(name);
+        return sendToEach(snapshot, close, call.deadlineNanos());
+    }
+
+    private CompletionStage<List<Response>> closeUnknown(CloseSnapshotRequest request, TableRoutes table, Call call) {
+        String field = "take_request_id";
+        checks.feature(Feature.RENEWED_PINS, field, table);
+        if (!request.getSnapshot().isEmpty()) {
+            throw ApiException.inField(ErrorReason.BAD_SNAPSHOT, field, "set either snapshot or " + field);
+        }
+        ByteString prefix = IdempotencyKey.ofRepeatable(request.getTakeRequestId(), field, table, call)
+                .hash(0)
+                .orElseThrow();
+        return sendToEach(
+                table, IntStream.range(0, table.partitions()).boxed(), Pins.closeAll(prefix), call.deadlineNanos());
+    }
+
+    /** Renews a snapshot from {@link #takeRenewed}, on any node, without waiting for the outcome. */
+    void renew(TableSnapshot snapshot, Duration timeout) {
+        if (renews(snapshot.positions().table())) {
+            sendToEach(snapshot, Pins.renew(snapshot.name(), (int) timeout.toMillis()), laterDeadline());
+        }
+    }
+
+    /** Whether a snapshot from {@link #takeRenewed} ends by itself once no node renews it. */
+    static boolean timesOut(TableSnapshot snapshot) {
+        return renews(snapshot.positions().table());
+    }
+
     /** Closes a snapshot without waiting for the outcome. */
-    public void discard(TableSnapshot snapshot) {
-        close(snapshot, laterDeadline());
+    void discard(TableSnapshot snapshot) {
+        sendToEach(snapshot, Pins.close(snapshot.name()), laterDeadline());
     }
 
-    private CompletionStage<List<Response>> close(TableSnapshot snapshot, long deadlineNanos) {
+    private CompletionStage<List<Response>> sendToEach(TableSnapshot snapshot, byte[] operation, long deadlineNanos) {
         var pinned = snapshot.positions();
-        return close(
-                pinned.table(),
-                snapshot.name(),
-                pinned.positions().stream().map(WatchPosition::partition),
-                deadlineNanos);
+        return sendToEach(
+                pinned.table(), pinned.positions().stream().map(WatchPosition::partition), operation, deadlineNanos);
     }
 
-    private CompletionStage<List<Response>> close(
-            TableRoutes table, ByteString name, Stream<Integer> pinned, long deadlineNanos) {
-        byte[] close = Pins.close(name);
-        var writes = pinned.map(partition -> Write.toPartition(idOf(table, partition), close));
+    private CompletionStage<List<Response>> sendToEach(
+            TableRoutes table, Stream<Integer> pinned, byte[] operation, long deadlineNanos) {
+        var writes = pinned.map(partition -> Write.toPartition(idOf(table, partition), operation));
         return partitions.writeAll(writes.toList(), Acknowledgement.QUORUM, deadlineNanos);
     }
 

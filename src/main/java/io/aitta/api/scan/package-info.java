@@ -13,6 +13,7 @@
  * ({@code ScanCursors}).
  *
  * <p>{@code SnapshotService} takes snapshots of a whole table. A scan at one keeps nothing else, and any replica may serve its pages.
+ * The watches that list their keys share their snapshots ({@code ListingSnapshots}).
  *
  * <p>A page within a hash tag takes one seek. Any other ordered page takes one for each of the 256 buckets, and a query
  * to each partition, unless the table has an {@code OrderedIndex}. Its cost does not depend on the size of the range.

@@ -8,15 +8,17 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.Pin;
 import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
  * The states that this node's replicas keep for snapshots of their tables: see {@link io.aitta.kv.Pins}. A state is kept until
- * its pin is closed, its lifetime is over, or its replica stops. At a limit, a new pin is declined, and no other is evicted.
+ * its pin is closed, its lifetime is over, a renewal is overdue, or its replica stops. At a limit, a new pin is declined, and no other is evicted.
  *
  * <p>The primary's decision counts, because the node that takes a snapshot asks it. A secondary allows twice as many pins, so
  * that it still has those of its primary if it closes others later. Thread-safe.
@@ -31,6 +33,9 @@ public final class PinnedStates {
     /** For how long a replica can say that it has declined a pin. */
     private static final long DECLINED_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+    /** An entry counts as this much younger than the clocks say, because those of the nodes differ slightly. */
+    private static final long CLOCK_ERROR_MILLIS = 1_000;
+
     /** What a replica has for a name. */
     public sealed interface Found {
         /** The caller must close the state. */
@@ -44,7 +49,15 @@ public final class PinnedStates {
         record Missing() implements Found {}
     }
 
-    private record Kept(PinnedState state, long untilNanos) {}
+    /**
+     * @param endNanos the end of the lifetime
+     * @param untilNanos when the state is released unless it is renewed; at most {@code endNanos}
+     */
+    private record Kept(PinnedState state, long endNanos, long untilNanos) {
+        Kept until(long nanos) {
+            return new Kept(state, endNanos, nanos - endNanos < 0 ? nanos : endNanos);
+        }
+    }
 
     private final int perPartition;
     private final int perNode;
@@ -72,6 +85,7 @@ public final class PinnedStates {
      * Applies an entry to a replica's store, and follows its pins. Only the replica's thread calls it.
      *
      * @param open pins the replica's current state
+     * @param ageMillis how long ago the entry was written. A replica that replays or catches up meets pins whose time is over
      */
     void apply(
             PartitionId partition,
@@ -79,11 +93,13 @@ public final class PinnedStates {
             List<Pin> pins,
             boolean isPrimary,
             Supplier<PinnedState> open,
+            long ageMillis,
             long nowNanos) {
+        long loggedNanos = nowNanos - TimeUnit.MILLISECONDS.toNanos(Math.max(0, ageMillis - CLOCK_ERROR_MILLIS));
         setPending(partition, true);
         try {
             applyEntry.run();
-            pins.forEach(pin -> follow(partition, pin, isPrimary, open, nowNanos));
+            pins.forEach(pin -> follow(partition, pin, isPrimary, open, loggedNanos, nowNanos));
         } finally {
             setPending(partition, false);
         }
@@ -97,16 +113,34 @@ public final class PinnedStates {
         }
     }
 
-    private void follow(PartitionId partition, Pin pin, boolean isPrimary, Supplier<PinnedState> open, long nowNanos) {
+    private void follow(
+            PartitionId partition,
+            Pin pin,
+            boolean isPrimary,
+            Supplier<PinnedState> open,
+            long loggedNanos,
+            long nowNanos) {
         // A copy, because the name is a view of the whole entry.
         var name = ByteString.copyFrom(pin.getName().asReadOnlyByteBuffer());
-        if (pin.getLifetimeMillis() == 0) {
+        long timeoutNanos = loggedNanos + TimeUnit.MILLISECONDS.toNanos(pin.getTimeoutMillis());
+        if (pin.getLifetimeMillis() != 0) {
+            long endNanos = loggedNanos + TimeUnit.MILLISECONDS.toNanos(pin.getLifetimeMillis());
+            long untilNanos = pin.getTimeoutMillis() == 0 ? endNanos : timeoutNanos;
+            if (untilNanos - nowNanos > 0 && admits(partition, name, isPrimary ? 1 : 2, nowNanos)) {
+                // Outside the lock, because it may wait for the disk.
+                add(partition, name, new Kept(open.get(), endNanos, endNanos).until(untilNanos));
+            }
+        } else if (pin.getTimeoutMillis() != 0) {
+            renew(partition, name, timeoutNanos);
+        } else if (pin.getClosedPrefix().isEmpty()) {
             release(partition, name);
-        } else if (admits(partition, name, isPrimary ? 1 : 2, nowNanos)) {
-            // Outside the lock, because it may wait for the disk.
-            var state = open.get();
-            add(partition, name, new Kept(state, nowNanos + TimeUnit.MILLISECONDS.toNanos(pin.getLifetimeMillis())));
+        } else {
+            releaseAll(partition, pin.getClosedPrefix());
         }
+    }
+
+    private synchronized void renew(PartitionId partition, ByteString name, long untilNanos) {
+        kept.row(partition).computeIfPresent(name, (_, pin) -> pin.until(untilNanos));
     }
 
     private synchronized boolean admits(PartitionId partition, ByteString name, int factor, long nowNanos) {
@@ -144,8 +178,15 @@ public final class PinnedStates {
         }
     }
 
-    synchronized void releaseAllOf(PartitionId partition) {
-        List.copyOf(kept.row(partition).keySet()).forEach(name -> release(partition, name));
+    private synchronized void releaseAll(PartitionId partition, ByteString prefix) {
+        kept.row(partition).keySet().stream()
+                .filter(name -> name.startsWith(prefix))
+                .toList()
+                .forEach(name -> release(partition, name));
+    }
+
+    void releaseAllOf(PartitionId partition) {
+        releaseAll(partition, ByteString.EMPTY);
     }
 
     public synchronized void releaseExpired(long nowNanos) {
@@ -154,6 +195,13 @@ public final class PinnedStates {
             var expired = Maps.filterValues(kept.row(partition), pin -> pin.untilNanos - nowNanos <= 0);
             List.copyOf(expired.keySet()).forEach(name -> release(partition, name));
         }
+    }
+
+    /** For each table that has pins, their number in the partition that has the most. */
+    public synchronized Map<String, Integer> mostByTable() {
+        var most = new HashMap<String, Integer>();
+        kept.rowMap().forEach((partition, pins) -> most.merge(partition.table(), pins.size(), Math::max));
+        return most;
     }
 
     public synchronized int size() {

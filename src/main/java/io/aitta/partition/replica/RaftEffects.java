@@ -8,13 +8,11 @@ import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.platform.metrics.ReplicaMetrics;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
-import io.aitta.proto.record.v1.Pin;
 import io.aitta.raft.Command;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
 import io.aitta.raft.RaftNode;
 import io.aitta.storage.journal.BinlogState;
-import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,7 +24,6 @@ import org.slf4j.LoggerFactory;
 final class RaftEffects {
     private static final Logger LOG = LoggerFactory.getLogger(RaftEffects.class);
 
-    private static final long MAX_CLOCK_ERROR_MILLIS = 60_000;
 
     private final PartitionId id;
     private final PublicationHandler publications;
@@ -166,7 +163,8 @@ final class RaftEffects {
                 local.store().apply(index, term, decoded);
             } else {
                 Runnable apply = () -> local.store().apply(index, term, decoded);
-                pinned.apply(id, apply, pinsToFollow(effects), local.isPrimary(), local.store()::pin, local.nowNanos());
+                long ageMillis = local.nowMillis() - effects.getTimestampMillis();
+                pinned.apply(id, apply, effects.getPinsList(), local.isPrimary(), local.store()::pin, ageMillis, local.nowNanos());
             }
             proposer.applied(entry.term());
             counters.bytesApplied().add(data.batch().length);
@@ -191,13 +189,5 @@ final class RaftEffects {
             }
         }
         return !effects.getRun().isEmpty();
-    }
-
-    /** A replica that replays or catches up meets the pins of snapshots whose lifetimes ended long ago. */
-    private List<Pin> pinsToFollow(Effects effects) {
-        long minAgeMillis = local.nowMillis() - effects.getTimestampMillis() - MAX_CLOCK_ERROR_MILLIS;
-        return effects.getPinsList().stream()
-                .filter(pin -> pin.getLifetimeMillis() == 0 || pin.getLifetimeMillis() > minAgeMillis)
-                .toList();
     }
 }

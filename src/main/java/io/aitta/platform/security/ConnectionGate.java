@@ -112,6 +112,15 @@ public final class ConnectionGate {
         return port;
     }
 
+    /** The number of connections that no new one can evict. */
+    public synchronized int authenticated() {
+        return authenticated.size();
+    }
+
+    public int maxAuthenticated() {
+        return maxAuthenticated;
+    }
+
     /** Admits a new connection. Returns empty if the port is full of authenticated connections. */
     public Optional<Pass> enter(InetAddress from, Connection connection) {
         int limit = capacity.getAsInt();

@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
@@ -159,8 +160,27 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
             passes(0, 10);
         };
 
-        assertThatThrownBy(this::grant).hasMessageContaining("try again");
+        assertThat(leases.grant(KEYS, _ -> {}).toCompletableFuture().join()).isFalse();
         assertThat(attach("k").getRejected().getReason()).isEqualTo(ErrorReason.LEASE_NOT_FOUND);
+    }
+
+    @Test
+    void aGrantIsWithdrawnOnlyIfNoOtherAttemptHasDeliveredItsLease() {
+        var unshared = new AtomicLong();
+        leases.grant(KEYS, unshared::set).toCompletableFuture().join();
+        leases.withdraw(KEYS, unshared.get()).toCompletableFuture().join();
+        assertThat(records()).isEmpty();
+
+        // The second attempt overtakes the first, between its record and its key.
+        beforeOperation = operation -> {
+            beforeOperation = later -> {};
+            grant();
+        };
+        leases.grant(KEYS, unshared::set).toCompletableFuture().join();
+        leases.withdraw(KEYS, unshared.get()).toCompletableFuture().join();
+
+        assertThat(leases.keepAlive(KEYS).toCompletableFuture().join()).isTrue();
+        assertThat(records()).hasSize(1);
     }
 
     @Test
@@ -173,7 +193,7 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
     }
 
     private void grant() {
-        leases.grant(KEYS).toCompletableFuture().join();
+        assertThat(leases.grant(KEYS, _ -> {}).toCompletableFuture().join()).isTrue();
         List.of("a", "b", "c").forEach(this::attach);
     }
 

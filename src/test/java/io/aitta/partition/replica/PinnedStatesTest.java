@@ -20,6 +20,7 @@ class PinnedStatesTest {
     private final Set<FakePinnedState> open = new HashSet<>();
     private boolean isPrimary = true;
     private long index;
+    private long ageMillis;
     private long nowNanos;
 
     @Test
@@ -79,18 +80,69 @@ class PinnedStatesTest {
     @Test
     void aPinIsNotMissingWhileItsEntryIsApplied() {
         Runnable apply = () -> assertThat(find(FIRST, "a")).isEqualTo(Found.Pending.class);
-        states.apply(FIRST, apply, List.of(), true, () -> new FakePinnedState(open, index), nowNanos);
+        states.apply(FIRST, apply, List.of(), true, () -> new FakePinnedState(open, index), 0, nowNanos);
         assertThat(find(FIRST, "a")).isEqualTo(Found.Missing.class);
     }
 
+    @Test
+    void aReplicaThatCatchesUpKeepsAPinOnlyForTheRestOfItsLifetime() {
+        ageMillis = 22_000;
+        pin(FIRST, "expired", 20_000);
+        pin(FIRST, "live", 30_000);
+        assertThat(open).hasSize(1);
+
+        pass(8_000);
+        assertThat(find(FIRST, "live")).isEqualTo(Found.Pinned.class);
+        pass(1_000);
+        assertThat(open).isEmpty();
+    }
+
+    @Test
+    void aPinWithATimeoutLastsWhileItIsRenewedButNotBeyondItsLifetime() {
+        log(FIRST, named("renewed").setLifetimeMillis(100).setTimeoutMillis(60));
+        log(FIRST, named("abandoned").setLifetimeMillis(100).setTimeoutMillis(60));
+        pass(50);
+        log(FIRST, named("renewed").setTimeoutMillis(60));
+        pass(49);
+        log(FIRST, named("abandoned").setTimeoutMillis(60));
+        assertThat(find(FIRST, "renewed")).isEqualTo(Found.Pinned.class);
+        assertThat(find(FIRST, "abandoned")).isEqualTo(Found.Missing.class);
+
+        pass(1);
+        assertThat(open).isEmpty();
+    }
+
+    @Test
+    void aPrefixClosesThePinsOfAllAttemptsOfOneRequest() {
+        isPrimary = false;
+        List.of("a1", "a2", "b1").forEach(name -> pin(FIRST, name, 100));
+        log(FIRST, named("a").setClosedPrefix(ByteString.copyFromUtf8("a")));
+
+        assertThat(open).hasSize(1);
+        assertThat(find(FIRST, "b1")).isEqualTo(Found.Pinned.class);
+    }
+
+    private void pass(long millis) {
+        nowNanos += MILLISECONDS.toNanos(millis);
+        states.releaseExpired(nowNanos);
+    }
+
+    private static Pin.Builder named(String name) {
+        return Pin.newBuilder().setName(ByteString.copyFromUtf8(name));
+    }
+
     private void pin(PartitionId partition, String name, int lifetimeMillis) {
-        var pin = Pin.newBuilder().setName(ByteString.copyFromUtf8(name)).setLifetimeMillis(lifetimeMillis);
+        log(partition, named(name).setLifetimeMillis(lifetimeMillis));
+    }
+
+    private void log(PartitionId partition, Pin.Builder pin) {
         states.apply(
                 partition,
                 () -> index++,
                 List.of(pin.build()),
                 isPrimary,
                 () -> new FakePinnedState(open, index),
+                ageMillis,
                 nowNanos);
     }
 

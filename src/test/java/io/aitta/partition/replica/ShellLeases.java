@@ -116,7 +116,11 @@ final class ShellLeases {
         var lease = new Lease(LeaseId.of(leases.size(), LEASE_MILLIS, ""));
         leases.add(lease);
         lastWriteNanos = world.now();
-        new KeyLeases(node).grant(lease.keys).thenRun(lease::hold);
+        new KeyLeases(node).grant(lease.keys, _ -> {}).thenAccept(isAlive -> {
+            if (isAlive) {
+                lease.hold();
+            }
+        });
     }
 
     private static TransactionRequest reading(String table, List<ByteString> keys) {

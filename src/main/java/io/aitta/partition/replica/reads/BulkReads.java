@@ -190,6 +190,11 @@ public final class BulkReads implements BulkReader {
         return openScans.size();
     }
 
+    /** Those of the {@link #openScans} that a new scan cannot evict. */
+    public int scansInProgress() {
+        return openScans.inProgress();
+    }
+
     /** The number of states that this node's replicas keep for snapshots of their tables. */
     public int pinnedStates() {
         return replicas.pinned().size();

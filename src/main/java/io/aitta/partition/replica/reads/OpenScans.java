@@ -183,6 +183,11 @@ final class OpenScans {
         endAll(snapshot -> !snapshot.inUse && snapshot.keptUntilNanos - now <= 0);
     }
 
+    /** The number of snapshots that a new scan cannot evict. */
+    synchronized int inProgress() {
+        return snapshots.size() - evictable.size();
+    }
+
     synchronized int size() {
         return snapshots.size();
     }

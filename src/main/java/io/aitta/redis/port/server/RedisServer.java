@@ -308,6 +308,10 @@ public final class RedisServer {
         return clients.count();
     }
 
+    public int maxConnections() {
+        return clients.limit();
+    }
+
     /**
      * Closes the port. Commands that have arrived get their replies before their connections are closed.
      *

@@ -25,6 +25,7 @@ import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.UsedKeysRecord;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -56,6 +57,9 @@ public final class RequestContext {
     private volatile RequestMetrics.@Nullable Kind kind;
 
     private BooleanSupplier isCancelled = () -> false;
+
+    /** Completes if the call ends before its response has left the node; null if the port cannot tell. */
+    private @Nullable CompletionStage<?> abandoned;
 
     /** Whether gRPC has sent this request before, and the request may change something. */
     private boolean isRetriedChange;
@@ -164,6 +168,18 @@ public final class RequestContext {
     /** Whether nobody waits for the response any longer. A request of many steps checks this between them. */
     public boolean isCancelled() {
         return isCancelled.getAsBoolean();
+    }
+
+    /** See {@link #abandoned}. Set it before the request is executed. */
+    public void setAbandoned(CompletionStage<?> stage) {
+        abandoned = stage;
+    }
+
+    /** Frees what only the response can tell the client of, if the call has ended or ends without it. It must not block. */
+    public void ifAbandoned(Runnable free) {
+        if (abandoned != null) {
+            abandoned.thenRun(free);
+        }
     }
 
     /**

@@ -64,7 +64,8 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     /** @param other starts the call that replaces this one if it fails for this reason. It runs on a client thread */
     AittaFuture<T> orElse(ErrorReason reason, Supplier<AittaFuture<T>> other) {
         var current = new AtomicReference<>(this);
-        var both = call.handle((_, failure) -> failure != null && AittaException.of(failure).reason() == reason)
+        var both = call.handle((_, failure) ->
+                        failure != null && AittaException.of(failure).reason() == reason)
                 .thenCompose(isReplaced -> {
                     if (isReplaced) {
                         current.set(other.get());
@@ -72,7 +73,9 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
                     return requireNonNull(current.get()).call.handle((_, _) -> true);
                 });
         both.whenComplete((_, _) -> requireNonNull(current.get()).call.cancel(false));
-        return new AittaFuture<>(both, () -> requireNonNull(current.get()).result.get(), callbacks).followCall();
+        return new AittaFuture<>(
+                        both, () -> requireNonNull(current.get()).result.get(), callbacks)
+                .followCall();
     }
 
     private AittaFuture<T> followCall() {

@@ -156,7 +156,8 @@ public final class AittaTable extends TableReader {
             return taking.await();
         } catch (AittaException.Unavailable | AittaException.OutcomeUnknown unknown) {
             // After an interrupt, the call is still in progress.
-            taking.whenComplete((_, _) -> scope.calls().beginInternal(Snapshot.closing(name(), requestId), scope.deadline()));
+            taking.whenComplete(
+                    (_, _) -> scope.calls().beginInternal(Snapshot.closing(name(), requestId), scope.deadline()));
             throw unknown;
         }
     }

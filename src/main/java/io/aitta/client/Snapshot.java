@@ -72,10 +72,12 @@ public final class Snapshot extends TableReader implements AutoCloseable {
 
     /** Closes whatever a call with this request id has taken. */
     static RetryableCall<?, ?, Void> closing(String table, String requestId) {
-        return closing(table, ByteString.EMPTY, CloseSnapshotRequest.newBuilder().setTakeRequestId(requestId));
+        return closing(
+                table, ByteString.EMPTY, CloseSnapshotRequest.newBuilder().setTakeRequestId(requestId));
     }
 
-    private static RetryableCall<?, ?, Void> closing(String table, ByteString key, CloseSnapshotRequest.Builder request) {
+    private static RetryableCall<?, ?, Void> closing(
+            String table, ByteString key, CloseSnapshotRequest.Builder request) {
         return new RetryableCall.Single<>(
                 KvGrpc.getCloseSnapshotMethod(),
                 IdempotencyLevel.IDEMPOTENT,

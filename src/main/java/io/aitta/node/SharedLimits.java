@@ -15,8 +15,9 @@ import java.util.List;
 record SharedLimits(NodeBase base, DataPlane data, Frontend frontend) {
     private static final double NEARLY_USED_UP = 0.9;
 
-    private static final String CLOSE_SNAPSHOTS = "At the limit, no snapshot can be taken, and no watch can list its keys."
-            + " Close snapshots after their use, or give them shorter lifetimes";
+    private static final String CLOSE_SNAPSHOTS =
+            "At the limit, no snapshot can be taken, and no watch can list its keys."
+                    + " Close snapshots after their use, or give them shorter lifetimes";
 
     List<LimitUsage> nearlyUsedUp() {
         var all = new ArrayList<LimitUsage>();
@@ -27,12 +28,14 @@ record SharedLimits(NodeBase base, DataPlane data, Frontend frontend) {
         frontend.servers()
                 .grpc()
                 .leaseBytes()
-                .forEach((table, bytes) -> all.add(ofTable(
-                        table,
-                        "bytes for leases and held locks",
-                        bytes,
-                        ReaperService.MAX_TABLE_BYTES,
-                        "At the limit, none is granted. Revoke leases, attach more keys to each, or use another table")));
+                .forEach(
+                        (table, bytes) -> all.add(
+                                ofTable(
+                                        table,
+                                        "bytes for leases and held locks",
+                                        bytes,
+                                        ReaperService.MAX_TABLE_BYTES,
+                                        "At the limit, none is granted. Revoke leases, attach more keys to each, or use another table")));
         return all.stream()
                 .filter(usage -> usage.getUsed() >= NEARLY_USED_UP * usage.getLimit())
                 .toList();

@@ -162,12 +162,8 @@ public final class GrpcServer {
                 admission.limits(),
                 listings,
                 system.executionContext());
-        var leases = new LeaseService(
-                kv,
-                services.partitions(),
-                services.routing(),
-                validator,
-                system.executionContext());
+        var leases =
+                new LeaseService(kv, services.partitions(), services.routing(), validator, system.executionContext());
         var locks = new LockService(leases, services.changes());
         var rpcs = bind(services, kv, locks, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, live, recorder);

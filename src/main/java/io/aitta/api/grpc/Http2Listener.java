@@ -158,6 +158,7 @@ final class Http2Listener {
         running.second().whenComplete((done, failure) -> {
             connections.remove(running.first());
             connection.close();
+            streams.onClosed();
             sockets.remove(closed);
             closed.complete(null);
         });

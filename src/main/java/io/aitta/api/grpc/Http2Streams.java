@@ -109,6 +109,11 @@ final class Http2Streams {
         }
     }
 
+    /** Ends the streams that were open when the connection was closed. */
+    void onClosed() {
+        open.values().forEach(stream -> stream.reset.complete(DISCARDED));
+    }
+
     private void closeIfDone(int id, Stream stream, int frameType) {
         if (frameType == RST_STREAM || stream.isRequestComplete && stream.isResponseComplete) {
             open.remove(id);
@@ -157,6 +162,11 @@ final class Http2Streams {
         /** Whether the stream was reset, or its connection is closed. */
         boolean isCancelled() {
             return reset.isDone() || account.isClosed();
+        }
+
+        /** Completes if the stream is reset, or its connection closed, before both sides have ended it. */
+        CompletionStage<?> abandoned() {
+            return reset;
         }
 
         /** The account of the stream's connection. */

@@ -18,7 +18,6 @@ import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
-import io.aitta.proto.v1.ScanResponse;
 import io.aitta.proto.v1.TakeSnapshotRequest;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
@@ -53,7 +52,8 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
                         throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
                     });
                     return Source.completionStage(taken)
-                            .flatMapConcat(snapshot -> established.concat(listThenWatch(request, snapshot, from, hold, call)))
+                            .flatMapConcat(
+                                    snapshot -> established.concat(listThenWatch(request, snapshot, from, hold, call)))
                             .watchTermination((_, done) -> done.whenComplete((_, _) -> hold.release()));
                 })
                 .mapMaterializedValue(_ -> NotUsed.getInstance());
@@ -76,8 +76,8 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
 
     private ListingSnapshots.Hold hold(ListingToken from, WatchRequest request, Call call) {
         if (!from.getSnapshot().isEmpty()) {
-            return shared.resume(
-                    TableSnapshot.decode(from.getSnapshot(), scans.routing().now().table(request.getTable())));
+            return shared.resume(TableSnapshot.decode(
+                    from.getSnapshot(), scans.routing().now().table(request.getTable())));
         }
         var wanted = TakeSnapshotRequest.newBuilder()
                 .setTable(request.getTable())

@@ -138,6 +138,7 @@ final class RpcRouter {
             rights.authenticate(stream.connection());
             rights.describeIn(context);
             context.setCancelledWhen(stream::isCancelled);
+            context.setAbandoned(stream.abandoned());
             call = rights.identify(Call.of(request, settings.get(), context));
             if (rpc.method.isClientStreaming()) {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));

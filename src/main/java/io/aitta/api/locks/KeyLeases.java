@@ -99,7 +99,8 @@ public record KeyLeases(Environment environment) {
                     }
                     return environment
                             .run(keys.table(), operationOn(keys).setCreate(true).build())
-                            // If that write was slow, the lease may have ended before it. Nothing would delete its keys then.
+                            // If that write was slow, the lease may have ended before it. Nothing would delete its keys
+                            // then.
                             .thenCompose(created -> exists(keys))
                             .thenCompose(exists ->
                                     exists ? renewGranted(keys, written, onUnshared) : completedFuture(false));

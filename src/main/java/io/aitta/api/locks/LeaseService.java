@@ -101,9 +101,10 @@ public record LeaseService(
         return keyLeases(() -> call, key)
                 .grant(keys, unshared::set)
                 .whenComplete((_, failure) -> {
-                    if (unshared.get() != 0 && (failure != null || call.context().isCancelled())) {
-                        keyLeases(() -> Call.ofOtherPort(System.nanoTime() + WITHDRAW_TIMEOUT.toNanos()))
-                                .withdraw(keys, unshared.get());
+                    if (failure == null) {
+                        call.context().ifAbandoned(() -> withdraw(keys, unshared.get()));
+                    } else {
+                        withdraw(keys, unshared.get());
                     }
                 })
                 .thenCompose(isAlive -> {
@@ -115,6 +116,14 @@ public record LeaseService(
                     throw ApiException.of(
                             ErrorReason.OVERLOADED, "the lease ended while it was being granted; try again");
                 });
+    }
+
+    /** @param version 0 if another attempt has created the lease */
+    private void withdraw(LockKeys keys, long version) {
+        if (version != 0) {
+            keyLeases(() -> Call.ofOtherPort(System.nanoTime() + WITHDRAW_TIMEOUT.toNanos()))
+                    .withdraw(keys, version);
+        }
     }
 
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request, Call call) {
@@ -183,7 +192,8 @@ public record LeaseService(
         return step(() -> routing.acrossSwitch(routing.now().table(table), call.deadlineNanos(), attempt));
     }
 
-    private CompletionStage<LeaseOutcome> write(TableRoutes table, LeaseOperation lease, IdempotencyKey key, Call call) {
+    private CompletionStage<LeaseOutcome> write(
+            TableRoutes table, LeaseOperation lease, IdempotencyKey key, Call call) {
         var keys = LeaseMembers.keysOf(lease);
         SlotRange slots = KeySlots.of(keys);
         byte[] operation = Operations.encode(

@@ -166,7 +166,8 @@ public final class ListingSnapshots {
     public Hold resume(TableSnapshot snapshot) {
         var hold = new Hold();
         inOrder.execute(() -> {
-            Shared shared = open.computeIfAbsent(snapshot.encode(), _ -> new Shared(snapshot, false, environment.nanos()));
+            Shared shared =
+                    open.computeIfAbsent(snapshot.encode(), _ -> new Shared(snapshot, false, environment.nanos()));
             shared.hasCursors = true;
             if (shared.users == 0) {
                 unused.remove(shared);

@@ -108,6 +108,8 @@ public record ScanService(
             // Nobody will get the cursor. The snapshot of a later page stays, because its client may send it again.
             if (isFirst && (failure != null || call.context().isCancelled())) {
                 scan.rows.releaseSnapshots();
+            } else if (isFirst) {
+                call.context().ifAbandoned(scan.rows::releaseSnapshots);
             }
         });
     }

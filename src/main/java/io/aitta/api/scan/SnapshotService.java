@@ -163,8 +163,15 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                         slots,
                         parts.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((snapshot, failure) -> {
-                    if (failure != null || call.context().isCancelled()) {
-                        sendToEach(table, entries.stream().map(PartitionIndex::getPartition), Pins.close(name), laterDeadline());
+                    Runnable close = () -> sendToEach(
+                            table,
+                            entries.stream().map(PartitionIndex::getPartition),
+                            Pins.close(name),
+                            laterDeadline());
+                    if (failure == null) {
+                        call.context().ifAbandoned(close);
+                    } else {
+                        close.run();
                     }
                 });
     }

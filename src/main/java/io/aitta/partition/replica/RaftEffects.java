@@ -24,7 +24,6 @@ import org.slf4j.LoggerFactory;
 final class RaftEffects {
     private static final Logger LOG = LoggerFactory.getLogger(RaftEffects.class);
 
-
     private final PartitionId id;
     private final PublicationHandler publications;
     private final PinnedStates pinned;
@@ -164,7 +163,14 @@ final class RaftEffects {
             } else {
                 Runnable apply = () -> local.store().apply(index, term, decoded);
                 long ageMillis = local.nowMillis() - effects.getTimestampMillis();
-                pinned.apply(id, apply, effects.getPinsList(), local.isPrimary(), local.store()::pin, ageMillis, local.nowNanos());
+                pinned.apply(
+                        id,
+                        apply,
+                        effects.getPinsList(),
+                        local.isPrimary(),
+                        local.store()::pin,
+                        ageMillis,
+                        local.nowNanos());
             }
             proposer.applied(entry.term());
             counters.bytesApplied().add(data.batch().length);

@@ -15,6 +15,7 @@ import io.aitta.partition.agent.TestReports;
 import io.aitta.platform.health.ClusterHealth.NodeState;
 import io.aitta.platform.health.Fault;
 import io.aitta.proto.record.v1.IndexesReport;
+import io.aitta.proto.record.v1.LimitUsage;
 import io.aitta.proto.record.v1.PrimaryUsage;
 import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.BackupProblem;
@@ -698,6 +699,23 @@ class CheckServiceTest {
                 .startsWith(
                         "node n002 may retain 10,240 MiB of binlog, and readers still need 9,216 MiB, most of all the"
                                 + " next incremental backup (partition users/0).");
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
+    void aLimitThatIsNearlyUsedUpDegradesTheClusterButBlocksNoRestart() {
+        var snapshots = LimitUsage.newBuilder()
+                .setTable("users")
+                .setWhat("open snapshots")
+                .setUsed(950)
+                .setLimit(1_000)
+                .setAdvice("Close some");
+        nodes.report(new NodeId("n001"), report -> report.addLimits(snapshots));
+        nodes.report(new NodeId("n002"), report -> report.addLimits(snapshots));
+
+        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
+        assertThat(onlyFinding().getMessage())
+                .isEqualTo("table users has 950 of at most 1,000 open snapshots. Close some");
         assertThat(beforeRestart()).isEmpty();
     }
 

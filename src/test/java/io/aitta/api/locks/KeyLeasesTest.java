@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.client.AittaTable;
@@ -365,6 +366,34 @@ class KeyLeasesTest {
         }
         set("a", lease);
         assertStillWorks(lease);
+    }
+
+    @Test
+    void aRequestIdGetsOneLeaseAndNeverBringsBackOneThatHasEnded() {
+        var request = GrantLeaseRequest.newBuilder()
+                .setTable(table.name())
+                .setLeaseMillis(HOUR)
+                .setRequestId("id")
+                .build();
+        var attempts = IntStream.range(0, 8)
+                .mapToObj(i -> KvGrpc.newFutureStub(channel).grantLease(request))
+                .toList();
+        String lease = kv().grantLease(request).getLease();
+        set("k", lease);
+        assertThat(attempts)
+                .map(attempt -> Futures.getUnchecked(attempt).getLease())
+                .containsOnly(lease);
+        assertThat(kv().grantLease(request).getLease()).isEqualTo(lease);
+        assertThat(keys()).containsExactly("k");
+
+        var ended = new ArrayList<String>();
+        for (int i = 0; i < 6; i++) {
+            revoke(lease);
+            ended.add(lease);
+            lease = kv().grantLease(request).getLease();
+            assertThat(ended).noneMatch(this::isAlive);
+            assertThat(leases()).containsExactly(lease);
+        }
     }
 
     private String leaseWithOneKey(boolean isSplit) {

@@ -3,11 +3,16 @@ package io.aitta.api.scan;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.api.PlainStubs;
 import io.aitta.client.AittaTable;
 import io.aitta.partition.replica.PinnedStates;
+import io.aitta.proto.record.v1.SnapshotHandle;
+import io.aitta.proto.v1.CheckClusterRequest;
+import io.aitta.proto.v1.CheckFinding;
+import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CloseSnapshotRequest;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
@@ -197,9 +202,64 @@ class SnapshotServiceTest {
 
         assertRejected(ErrorReason.TOO_MANY_SNAPSHOTS, () -> stubs.kv().takeSnapshot(request));
         assertThat(get(open.getFirst(), "k100").getFound()).isTrue();
+        assertThat(limitFindings()).singleElement().asString().contains("has 1,000 of at most 1,000 open snapshots");
         close(open.getFirst());
         assertThat(get(stubs.kv().takeSnapshot(request).getSnapshot(), "k100").getFound())
                 .isTrue();
+
+        // Other tests share the node.
+        var closing = CloseSnapshotRequest.newBuilder().setTable(table.name());
+        Futures.allAsList(open.stream()
+                        .map(snapshot -> stubs.futures()
+                                .closeSnapshot(closing.setSnapshot(snapshot).build()))
+                        .toList())
+                .get();
+        assertThat(limitFindings()).isEmpty();
+    }
+
+    private List<String> limitFindings() {
+        return aitta.client().admin().checkCluster(CheckClusterRequest.getDefaultInstance()).getFindingsList().stream()
+                .filter(finding -> finding.getKind() == CheckKind.CHECK_KIND_LIMIT)
+                .map(CheckFinding::getMessage)
+                .toList();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void closingASnapshotClosesThoseOfAllAttemptsOfItsRequest(int partitions) {
+        fill(partitions);
+        var lost = take(withId("first")).getSnapshot();
+        var retried = take(withId("first")).getSnapshot();
+        var other = take(withId("second")).getSnapshot();
+
+        close(retried);
+        assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> get(lost, "k100"));
+        assertThat(get(other, "k100").getFound()).isTrue();
+
+        stubs.kv()
+                .closeSnapshot(CloseSnapshotRequest.newBuilder()
+                        .setTable(table.name())
+                        .setTakeRequestId("second")
+                        .build());
+        assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> get(other, "k100"));
+    }
+
+    @Test
+    void aMadeUpNameClosesNoSnapshot() throws Exception {
+        fill(1);
+        var snapshot = take(TakeSnapshotRequest.newBuilder()).getSnapshot();
+        var handle = SnapshotHandle.parseFrom(snapshot);
+        close(handle.toBuilder()
+                .setName(handle.getName().substring(0, 1))
+                .build()
+                .toByteString());
+
+        assertThat(get(snapshot, "k100").getFound()).isTrue();
+    }
+
+    private static TakeSnapshotRequest.Builder withId(String requestId) {
+        return TakeSnapshotRequest.newBuilder()
+                .setHeader(RequestHeader.newBuilder().setRequestId(requestId));
     }
 
     private TakeSnapshotResponse take(TakeSnapshotRequest.Builder request) {

@@ -7,6 +7,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.api.PlainStubs;
 import io.aitta.client.AittaTable;
+import io.aitta.partition.replica.PinnedStates;
+import io.aitta.proto.record.v1.ListingToken;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.SetRequest;
@@ -97,6 +99,36 @@ class RealWatchTest {
         var forged = WatchRequest.newBuilder().setToken(copyFromUtf8("L\n\1x"));
         assertThat(PlainStubs.reasonOf(() -> watch(forged).forEachRemaining(_ -> {})))
                 .isEqualTo("BAD_TOKEN");
+    }
+
+    @Test
+    void abandonedListingsLeaveMostSnapshotsOfTheirTableToOthers() throws Exception {
+        table = aitta.createTable(1);
+        IntStream.range(0, 20)
+                .forEach(i -> table.set("k" + i, "v".repeat(30_000)).await());
+        var tokens = new ArrayList<ByteString>();
+        while (tokens.size() < PinnedStates.PER_PARTITION / 3) {
+            try (var cancellable = Context.current().withCancellation()) {
+                cancellable.run(() -> {
+                    var responses = watch(WatchRequest.newBuilder().setList(true));
+                    responses.next();
+                    tokens.add(responses.next().getToken());
+                });
+            }
+        }
+
+        var handle = ListingToken.parseFrom(tokens.getFirst().substring(1)).getSnapshot();
+        Await.until(
+                "the oldest snapshot is closed",
+                () -> table.atSnapshot(handle)
+                        .exists("k0")
+                        .handle((exists, failure) -> failure != null)
+                        .join());
+        var oldest = WatchRequest.newBuilder().setToken(tokens.getFirst());
+        assertThat(PlainStubs.reasonOf(() -> watch(oldest).forEachRemaining(_ -> {})))
+                .isEqualTo("TOKEN_EXPIRED");
+        assertThat(events(watch(WatchRequest.newBuilder().setToken(tokens.getLast())), 1))
+                .isNotEmpty();
     }
 
     @Test

@@ -34,6 +34,7 @@ public final class ApiCoverage implements AutoCloseable {
     /** What no client needs to send, and why. */
     private static final Map<String, String> OMITTED_BY_ALL = Map.of(
             "Kv.Scan", "ScanPage returns the same, and each of its pages can be retried",
+            "CloseSnapshotRequest.take_request_id", "clients send it only after a TakeSnapshot without a response",
             "Position.partition", "clients return positions as they got them, and the only partition here is number 0");
 
     /** What the Java client does not send, and why. */
@@ -46,7 +47,6 @@ public final class ApiCoverage implements AutoCloseable {
             "RequestHeader.session", "request_id applies each write once",
             "RequestHeader.acknowledgement", "FAST is ignored in a write with a request_id, which each write has",
             "RequestHeader.epoch", "the epoch of a response tells the client to fetch the topology",
-            "TakeSnapshotRequest.header", "only the epoch in it has a meaning",
             "KeyValue.collection", "it is for the rows of `aitta export`, which `aitta import` reads");
 
     private final Set<String> sent = ConcurrentHashMap.newKeySet();

@@ -43,6 +43,7 @@ final class RequestKeys {
             "Session.client_id",
             "HashField.name",
             "CollectionElement.items",
+            "GrantLeaseRequest.request_id",
             "Claim.id",
             "Claim.holder",
             "ScanRequest.cursor",

@@ -186,7 +186,8 @@ class AdminServiceTest {
                 .saying("never expire");
         rejected(() -> admin.alterTable(alter(TableOptions.newBuilder().setDefaultReadConsistencyValue(99))))
                 .with(Code.INVALID_ARGUMENT, "BAD_OPTION")
-                .saying("READ_CONSISTENCY_STRONG, READ_CONSISTENCY_LEASE, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
+                .saying(
+                        "READ_CONSISTENCY_STRONG, READ_CONSISTENCY_LEASE, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
         rejected(() -> admin.createTable(create("t")
                         .setOptions(TableOptions.newBuilder().setDefaultReadConsistencyValue(0))
                         .build()))

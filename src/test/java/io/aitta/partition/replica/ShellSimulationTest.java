@@ -277,23 +277,25 @@ class ShellSimulationTest {
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
             case PURGES_BEFORE_WRITE_BACK,
-                    RESUMES_ANOTHER_SNAPSHOT,
+                    READS_EXPIRE_BY_THE_CLOCK,
+                    CONDITION_MISSES_PHANTOMS,
+                    FAILED_END_IS_NOT_REPEATED,
                     CHILD_FORGETS_SESSIONS,
                     LEASE_ENDS_EARLY,
                     CHILD_STARTS_BEFORE_SPLIT -> 2;
             case KEEPS_PENDING_EFFECTS -> 3;
-            case RESPONDS_BEFORE_COMMIT, LOCK_ENDS_WITH_ITS_KEY -> 4;
-            case RESPONSES_LOST -> 5;
-            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 6;
-            case CLAIM_IS_UNCONDITIONAL -> 8;
+            case RESPONDS_BEFORE_COMMIT, RESUMES_ANOTHER_SNAPSHOT -> 4;
+            case RESPONSES_LOST, LOCK_ENDS_WITH_ITS_KEY -> 6;
+            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 7;
+            case CLAIM_IS_UNCONDITIONAL -> 26;
             case FAILOVER_LOSES_LOCKS -> 11;
-            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 27;
+            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 36;
             case READS_TRUST_THE_LEASE -> 10;
-            case EVALUATES_TOO_EARLY, FAILS_CONDITION_WITHOUT_LEASE -> 25;
+            case FAILS_CONDITION_WITHOUT_LEASE -> 25;
             case LEASE_BY_WALL_CLOCK -> 3;
-            case LOCK_KEYS_EXPIRE -> 32;
+            case LOCK_KEYS_EXPIRE, EVALUATES_TOO_EARLY -> 40;
             case TORN_SNAPSHOT -> 2;
-            case RANGE_MISSES_LOCKED_INSERT -> 10;
+            case RANGE_MISSES_LOCKED_INSERT -> 13;
             default -> 1;
         };
     }

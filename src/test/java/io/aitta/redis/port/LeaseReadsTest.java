@@ -15,7 +15,8 @@ class LeaseReadsTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "UNRECOGNIZED")
     void commandsAndScriptsThatReadFollowOnlyTheTableDefaultLease(ReadConsistency ofTable) throws Exception {
-        var options = TableOptions.newBuilder().setDefaultReadConsistency(ofTable).build();
+        var options =
+                TableOptions.newBuilder().setDefaultReadConsistency(ofTable).build();
         var expected = ofTable == ReadConsistency.READ_CONSISTENCY_LEASE ? ReadLevel.LEASE : ReadLevel.STRONG;
         try (var open = new OpenRedisServer(FakeTopology.of(3, "default", 1, options), PortSecurity.NONE, 10);
                 var client = open.client()) {

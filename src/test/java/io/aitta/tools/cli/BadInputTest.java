@@ -83,7 +83,9 @@ class BadInputTest {
                 wrong("set a 1 --ack fast --previous", "--previous does not go with --ack fast"),
                 wrong("del a b --if-present", "aitta del: a condition or --previous takes one key, not 2"),
                 wrong("del a --ack fast --previous", "--previous does not go with --ack fast"),
-                wrong("get a --consistency best", "--consistency is one of strong, lease, session, eventual or default, not"),
+                wrong(
+                        "get a --consistency best",
+                        "--consistency is one of strong, lease, session, eventual or default, not"),
                 wrong("mget a --max-staleness 1s", "--max-staleness goes with --consistency eventual, not default"),
                 wrong("exists", "aitta exists: missing KEY"),
                 wrong("append a", "aitta append: a VALUE is missing; give one, or --file F, or - for stdin"),
@@ -123,7 +125,9 @@ class BadInputTest {
                 wrong("table alter t --pipeline-order x", "--pipeline-order is table or partition"),
                 wrong("table alter t --redis-mode x", "--redis-mode is one of auto, cluster or standalone"),
                 wrong("table alter t --default-ttl x", "'x' is not a time above zero"),
-                wrong("table alter t --default-consistency x", "--default-consistency is one of strong, lease, session or"),
+                wrong(
+                        "table alter t --default-consistency x",
+                        "--default-consistency is one of strong, lease, session or"),
                 wrong("table create t --max-value-size 3TiB", "--max-value-size is a number of bytes up to 2GiB, such"),
                 wrong("scan --limit 0", "aitta scan: --limit must be at least 1, not 0"),
                 wrong("scan --cursor '?'", "'?' is not a cursor; 'scan --page' prints one"),

@@ -71,9 +71,11 @@ class CommandCompleterTest {
 
     @Test
     void theValuesOfAnOptionAreOffered() {
-        assertThat(offered("get a --consistency ")).containsExactly("strong", "lease", "session", "eventual", "default");
+        assertThat(offered("get a --consistency "))
+                .containsExactly("strong", "lease", "session", "eventual", "default");
         assertThat(offered("set a 1 --ack ")).containsExactly("quorum", "fast");
-        assertThat(offered("table create t --default-consistency ")).containsExactly("strong", "lease", "session", "eventual");
+        assertThat(offered("table create t --default-consistency "))
+                .containsExactly("strong", "lease", "session", "eventual");
         assertThat(offered("-o ")).containsExactly("text", "json");
         assertThat(offered("set a 1 --ttl ")).isEmpty();
         assertThat(offered("completion ")).containsExactly("bash", "zsh");

@@ -53,7 +53,9 @@ class UpgradeRulesTest {
         var alter = TopologyDriver.byAdmin(AdminRequests.alterTable("default", options.build()), Set.of());
         var before = cluster.topology().toBuilder().setClusterVersion(7).build();
 
-        assertThat(((Decision.Rejected) TopologyState.decide(before, alter)).rejection().message())
+        assertThat(((Decision.Rejected) TopologyState.decide(before, alter))
+                        .rejection()
+                        .message())
                 .contains("needs cluster version 8");
         assertThat(TopologyState.decide(cluster.topology(), alter)).isInstanceOf(Decision.Changed.class);
     }

@@ -298,7 +298,8 @@ class OneKeyCommandsTest extends SingleNodeFixture {
                         .out())
                 .startsWith("{\"epoch\":\"" + epoch() + "\",\"table\":{\"name\":\"t\"")
                 .contains("\"default_read_consistency\":\"READ_CONSISTENCY_SESSION\"");
-        shell.run("table", "alter", "t", "--default-consistency", "lease").prints("table t altered, epoch " + epoch() + "\n");
+        shell.run("table", "alter", "t", "--default-consistency", "lease")
+                .prints("table t altered, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "describe", "t").out()).contains("never  lease");
         shell.run("table", "alter", "t", "--redis-mode", "cluster").prints("table t altered, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "describe", "t").out()).contains("t has the Redis mode cluster");

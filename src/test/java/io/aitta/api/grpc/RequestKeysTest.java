@@ -30,8 +30,8 @@ class RequestKeysTest {
                 forWholeTables.add(method.getName());
             }
         }
-        // The table of Redis commands decides on Execute.
-        assertThat(forWholeTables).containsExactlyInAnyOrder("Flush", "Execute");
+        // The table of Redis commands decides on Execute. Only a backup of a whole table makes a drop wait.
+        assertThat(forWholeTables).containsExactlyInAnyOrder("Flush", "Execute", "AnnounceBackup");
     }
 
     @Test

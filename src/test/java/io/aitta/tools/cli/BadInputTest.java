@@ -40,7 +40,7 @@ class BadInputTest {
 
     static Stream<Arguments> wrongLines() {
         return Stream.of(
-                wrong("", "aitta: missing command: one of quickstart, serve, get, set,"),
+                wrong("", "aitta: missing command: one of quickstart, serve, bootstrap, get,"),
                 wrong("gte a", "aitta: unknown command 'gte'; did you mean 'get' or 'set'"),
                 wrong("frobnicate", "aitta: unknown command 'frobnicate'; see 'aitta --help'"),
                 wrong("table crate", "aitta table: unknown command 'crate'; did you mean 'create'?"),

@@ -141,8 +141,8 @@ final class TableDropper {
                         .thenCompose(paused ->
                                 commands.send(command(load).setBeginSwitch(true).build(), call))
                         .thenCompose(switching -> awaitShipped(load, switching.epoch()))
-                        .exceptionallyCompose(failure -> cancel(load, failure)))
-                .thenCompose(shipped -> drop());
+                        .thenCompose(shipped -> drop())
+                        .exceptionallyCompose(failure -> cancel(load, failure)));
     }
 
     private CompletionStage<LoadInfo> loadAfter(OrchestratorReply.Done begun) {
@@ -205,7 +205,7 @@ final class TableDropper {
     }
 
     /** Ends the pause, and fails with {@code failure}. If the cancellation fails too, the orchestrator ends the pause later. */
-    private CompletionStage<Void> cancel(LoadInfo load, Throwable failure) {
+    private CompletionStage<DropTableResponse> cancel(LoadInfo load, Throwable failure) {
         return commands.orchestrator()
                 .apply(command(load).setCancel(true).build(), System.nanoTime() + LoadService.HEARTBEAT_TIMEOUT_NANOS)
                 .thenCompose(reply -> CompletableFuture.failedFuture(failure));

@@ -93,7 +93,10 @@ public final class ReadConfirmer {
     private final StallDetector stalls;
     private final NodeClock clock;
 
-    /** Results wait for one round trip, so this limit matters only while the other voters are silent. */
+    /**
+     * Results wait for one round trip, or for seconds while the other voters are silent. Beyond this limit, their reads are
+     * rejected, as are forwarded reads whose results find the send queue full.
+     */
     private final WorkMemory heldResults = new WorkMemory(HeapShare.LARGE_READS.bytes() / 2);
 
     @SuppressWarnings("UnnecessaryLambda") // Round.atEnd recognizes a repeated action by its identity.

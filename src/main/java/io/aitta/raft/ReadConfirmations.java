@@ -147,14 +147,14 @@ public final class ReadConfirmations<R> {
     /** Returns the reads that the response confirms, and forgets them. */
     public List<R> onResponse(NodeId from, ReadProbe.Response response, long now) {
         var peer = peers.get(from);
+        var confirmed = new ArrayList<R>();
         if (peer == null || response.id() > peer.sentProbe) {
-            return List.of();
+            return confirmed;
         }
         if (peer.isInFlight && response.id() == peer.sentProbe) {
             peer.isInFlight = false;
             peer.latencyNanos = now - peer.sentNanos;
         }
-        var confirmed = new ArrayList<R>();
         response.terms()
                 .forEach((partition, term) -> remove(partition, confirmed, waiter -> {
                     if (!rules.probeCounts(response.id(), waiter.afterProbe)) {

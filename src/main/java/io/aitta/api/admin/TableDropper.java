@@ -197,7 +197,9 @@ final class TableDropper {
                         + " silent for " + RunningBackups.MAX_SILENCE.toSeconds() + " s");
             }
             var heartbeat = command(load).setHeartbeat(LoadCommand.Heartbeat.getDefaultInstance());
-            commands.orchestrator().apply(heartbeat.build(), System.nanoTime() + LoadService.HEARTBEAT_TIMEOUT_NANOS);
+            // If a heartbeat fails, the next poll sends another, or finds the load cancelled.
+            var _ = commands.orchestrator()
+                    .apply(heartbeat.build(), System.nanoTime() + LoadService.HEARTBEAT_TIMEOUT_NANOS);
             return CompletableFuture.runAsync(
                             () -> {}, CompletableFuture.delayedExecutor(POLL_MILLIS, TimeUnit.MILLISECONDS))
                     .thenCompose(paused -> awaitShipped(load, epoch));

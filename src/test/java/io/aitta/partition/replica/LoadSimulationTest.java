@@ -162,15 +162,16 @@ class LoadSimulationTest {
 
     private static long seedThatFinds(LoadBug planted) {
         return switch (planted) {
-            case MERGE_SKIPS_ELEMENTS, VERSIONS_START_AGAIN, SEAL_ALLOWS_READS, WRITE_PASSES_SEAL_OF_MERGE -> 2;
-            case CREATED_TABLE_FORGETS_VERSIONS -> 3;
-            case HALF_LOADED_REPLICA_SERVES, WRITE_PASSES_SEAL_OF_SWITCH -> 4;
-            case TIME_STARTS_AGAIN, LOAD_JUDGES_EXPIRY, STALE_NODE_IGNORES_SEAL -> 5;
-            case SESSION_FLOOR_IS_TIME_OF_SEAL -> 6;
-            case MERGE_COPIES_UNSEALED -> 8;
-            case SEAL_MISSES_A_PARTITION -> 11;
-            case EMPTINESS_IS_CHECKED_UNSEALED -> 22;
-            case ABORTED_SWITCH_IS_COMMITTED -> 48;
+            case MERGE_SKIPS_ELEMENTS, SEAL_ALLOWS_READS, WRITE_PASSES_SEAL_OF_MERGE -> 2;
+            case VERSIONS_START_AGAIN, WRITE_PASSES_SEAL_OF_SWITCH -> 4;
+            case STALE_NODE_IGNORES_SEAL -> 5;
+            case TIME_STARTS_AGAIN, SESSION_FLOOR_IS_TIME_OF_SEAL -> 6;
+            case CREATED_TABLE_FORGETS_VERSIONS, HALF_LOADED_REPLICA_SERVES -> 7;
+            case MERGE_COPIES_UNSEALED -> 11;
+            case SEAL_MISSES_A_PARTITION -> 12;
+            case LOAD_JUDGES_EXPIRY -> 16;
+            case EMPTINESS_IS_CHECKED_UNSEALED -> 37;
+            case ABORTED_SWITCH_IS_COMMITTED -> 49;
             default -> 1;
         };
     }

@@ -7,9 +7,6 @@ import { keyOfRange } from './routes.js';
 import type { TableScope } from './scope.js';
 import type { CallOptions, CountOptions, Data, Entry, KeyCount, ScanOptions, ScanPage, ScanPageOptions, Value } from './types.js';
 
-/** The nodes of a lower cluster version may reject the field. */
-const ENDS_AT_LIMIT_VERSION = 7;
-
 /** The reads that tables and snapshots share. */
 export class Reader {
   /** The table's name. */
@@ -66,8 +63,7 @@ export class Reader {
     let cursor: Buffer | undefined;
     while (remaining !== 0n) {
       const isLastPage = remaining !== undefined && (pageSize === undefined || remaining <= pageSize);
-      const endsAtLimit = isLastPage && this.#scope.connection.routes.clusterVersion >= ENDS_AT_LIMIT_VERSION;
-      const page = await this.#page({ ...checked, limit: isLastPage ? remaining : pageSize, cursor }, endsAtLimit);
+      const page = await this.#page({ ...checked, limit: isLastPage ? remaining : pageSize, cursor }, isLastPage);
       yield* page.entries;
       if (!page.cursor) return;
       cursor = page.cursor;

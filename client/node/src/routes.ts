@@ -43,12 +43,10 @@ interface TableRoutes {
 /** What one topology says about the tables. A stale route costs only a hop, because every node serves every call. */
 export class Routes {
   readonly clusterId: string;
-  readonly clusterVersion: number;
   readonly #tables = new Map<string, TableRoutes>();
 
-  constructor({ clusterId, clusterVersion, nodes, tables, partitions }: Topology) {
+  constructor({ clusterId, nodes, tables, partitions }: Topology) {
     this.clusterId = clusterId;
-    this.clusterVersion = clusterVersion;
     const serving = new Set(nodes.filter(({ state }) => state === NodeState.UP || state === NodeState.DRAINING).map(({ id }) => id));
     for (const { name, options } of tables) this.#tables.set(name, { defaultConsistency: options?.defaultReadConsistency, partitions: [] });
     for (const { table, firstSlot, lastSlot, replicas } of partitions) {

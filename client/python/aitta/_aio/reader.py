@@ -15,9 +15,6 @@ from ..errors import BatchError, UnavailableError
 from ..v1 import kv_pb2 as kv
 from .cluster import Cluster, Write
 
-# The nodes of a lower cluster version may reject the field.
-ENDS_AT_LIMIT_VERSION = 7
-
 
 class Reader:
     """The methods of both `Table` and `Snapshot`."""
@@ -156,8 +153,7 @@ class Scan:
     async def _fetch(self, wants_cursor: bool) -> None:
         size = min(self._remaining, self._page_size)
         self._request.limit = 0 if size == math.inf else int(size)
-        is_understood = self._reader._cluster().nodes.routes.topology.cluster_version >= ENDS_AT_LIMIT_VERSION
-        self._request.ends_at_limit = is_understood and not wants_cursor and size == self._remaining < math.inf
+        self._request.ends_at_limit = not wants_cursor and size == self._remaining < math.inf
         page: kv.ScanResponse = await self._reader._call("ScanPage", self._request)
         if self._request.with_condition:
             self.unchanged.append(page.unchanged)

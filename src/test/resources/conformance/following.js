@@ -238,9 +238,8 @@ describe('a client', { concurrency: true }, () => {
     equal((await table.scan({ relaxed: true }).next()).done, false);
   });
 
-  it('ends a scan at its limit, unless its cursor is wanted or the nodes are older', LIMIT, async (t) => {
-    const cluster = newCluster();
-    const node = await startNode(t, cluster);
+  it('ends a scan at its limit, unless its cursor is wanted', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
     node.handlers.scanPage = () => ({ entries: [{}], cursor: Buffer.of(1) });
     const table = (await clientOf(t, node.address)).table();
     const endsAtLimit = async (read) => {
@@ -249,10 +248,6 @@ describe('a client', { concurrency: true }, () => {
       return requestsOf(node, 'scanPage').map((request) => request.endsAtLimit);
     };
     const twoPages = () => Array.fromAsync(table.scan({ limit: 2, pageSize: 1 }));
-    deepEqual(await endsAtLimit(twoPages), [false, false]);
-    cluster.clusterVersion = 7;
-    advertise(cluster, node);
-    await until(t, async () => (await endsAtLimit(twoPages)).at(-1));
     deepEqual(await endsAtLimit(twoPages), [false, true]);
     deepEqual(await endsAtLimit(() => table.scanPage({ limit: 1 })), [false]);
   });

@@ -447,7 +447,7 @@ class Following(unittest.TestCase):
             self.assertTrue(lease.lost.wait(60))
             self.assertEqual((lease.held, len(node.peers["KeepAlive"])), (False, 1))
 
-    def test_a_scan_ends_at_its_limit_unless_its_cursor_is_wanted_or_the_nodes_are_older(self):
+    def test_a_scan_ends_at_its_limit_unless_its_cursor_is_wanted(self):
         node = self.start("n1.test:1", topology("n1.test:1"))
         node.handlers["ScanPage"] = lambda: kv.ScanResponse(header={"epoch": node.topology.epoch}, entries=[{}], cursor=b"next")
         table = self.table("n1.test:1")
@@ -457,9 +457,7 @@ class Following(unittest.TestCase):
             read()
             return [kv.ScanRequest.FromString(sent).ends_at_limit for sent in node.requests]
 
-        self.assertEqual(ends_at_limit(lambda: list(table.scan(limit=1))), [False])
-        node.topology.MergeFrom(admin.Topology(epoch=2, cluster_version=7))
-        self.until(lambda: ends_at_limit(lambda: list(table.scan(limit=2, page_size=1))) == [False, True])
+        self.assertEqual(ends_at_limit(lambda: list(table.scan(limit=2, page_size=1))), [False, True])
         self.assertEqual(ends_at_limit(table.scan(limit=1).page), [False])
         scan = table.scan(limit=1)
         next(scan)

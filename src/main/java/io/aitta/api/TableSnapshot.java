@@ -31,7 +31,6 @@ public record TableSnapshot(ByteString name, long timeMillis, WatchToken positio
 
     /** @throws ApiException with BAD_SNAPSHOT, or with SNAPSHOT_EXPIRED if the table was replaced or recovered by force */
     public static TableSnapshot decode(ByteString encoded, TableRoutes table) {
-        requireEnabled(table);
         SnapshotHandle handle;
         try {
             handle = SnapshotHandle.parseFrom(encoded);
@@ -53,13 +52,6 @@ public record TableSnapshot(ByteString name, long timeMillis, WatchToken positio
                 case TOKEN_EXPIRED -> gone("a partition of the table was recovered by force");
                 default -> error;
             };
-        }
-    }
-
-    /** @throws ApiException if the cluster may still have nodes that know no snapshots */
-    public static void requireEnabled(TableRoutes table) {
-        if (!Feature.SNAPSHOTS.isEnabledAt(table.clusterVersion())) {
-            throw ApiException.of(ErrorReason.UPGRADE_NOT_FINALIZED, Feature.SNAPSHOTS.notEnabled("a snapshot"));
         }
     }
 

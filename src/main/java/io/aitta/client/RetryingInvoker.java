@@ -168,11 +168,6 @@ final class RetryingInvoker {
         closed = true;
     }
 
-    /** The cluster version, which says what all nodes understand; 0 before the first topology has arrived. */
-    int clusterVersion() {
-        return router.clusterVersion();
-    }
-
     /** Adopts a topology if it is newer than the current one. */
     void learn(Topology topology) {
         router.learn(topology);

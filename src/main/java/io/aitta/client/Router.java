@@ -129,10 +129,6 @@ final class Router {
         return view.topology.getEpoch();
     }
 
-    int clusterVersion() {
-        return view.topology.getClusterVersion();
-    }
-
     /** The map from slots to partitions of a table; null if the table is unknown. */
     @Nullable
     SlotMap slots(String table) {

@@ -15,9 +15,6 @@ import java.util.stream.Stream;
  * Thread-safe.
  */
 public sealed class TableReader permits AittaTable, Snapshot {
-    /** Nodes below this cluster version may reject {@code ends_at_limit}, without which a scan returns the same. */
-    private static final int ENDS_AT_LIMIT_VERSION = 7;
-
     final TableScope scope;
 
     TableReader(TableScope scope) {
@@ -84,9 +81,6 @@ public sealed class TableReader permits AittaTable, Snapshot {
      */
     public AittaFuture<ScanPage> scanPage(KeyRange range, ScanOptions options, ByteString cursor) {
         var request = options.request().setRange(range.toProto()).setCursor(cursor);
-        if (scope.calls().clusterVersion() < ENDS_AT_LIMIT_VERSION) {
-            request.clearEndsAtLimit();
-        }
         return scope.begin(KvGrpc.getScanPageMethod(), range, request, Results::page);
     }
 

@@ -10,38 +10,8 @@ import java.util.Arrays;
  * docs/internals/extending.md has the recipe.
  */
 public enum Feature {
-    /** Everything in release 0.6.0, which is always enabled. */
-    BASE(6),
-
-    /** An export to CSV has the columns for expiry times and row numbers, which the import of release 0.6.0 rejects. */
-    NUMBERED_CSV(7),
-
-    /** A maintenance records its durations, which an orchestrator of release 0.6.0 would not update. */
-    MAINTENANCE_DURATIONS(7),
-
-    /** The rows of request ids are in windows that do not depend on the wall clock, where release 0.6.0 would not look. */
-    ALTERNATING_REQUEST_WINDOWS(7),
-
-    /** The lease of a lock is a record in {@code _meta}. Release 0.6.0 would neither renew nor remove it. */
-    LEASE_RECORDS(7),
-
-    /** Snapshots of a table, which replicas of release 0.6.0 would not keep. */
-    SNAPSHOTS(7),
-
-    /** Scans in descending order, and ranges in transactions. Replicas of release 0.6.0 would ignore their fields. */
-    RANGES(7),
-
-    /** Keys that are attached to a lease. A replica of release 0.6.0 would not store their lease. */
-    KEY_LEASES(7),
-
-    /** The table option {@code previous_values}, which a primary of release 0.6.0 would ignore. */
-    PREVIOUS_VALUES(7),
-
-    /** Users with the role monitor, which release 0.6.0 does not know. */
-    MONITOR_ROLE(7),
-
-    /** Every orchestrator records the versions of the tables that it drops. Older nodes keep that record, so it is always written. */
-    VERSION_FLOORS(7),
+    /** Everything in release 0.7.0, which is always enabled. */
+    BASE(7),
 
     /** Pins that are renewed, or closed by a prefix of their names. A replica of release 0.7.0 would take a renewal for a close. */
     RENEWED_PINS(8),

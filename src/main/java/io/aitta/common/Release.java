@@ -6,11 +6,11 @@ import java.util.Optional;
  * A build of Aitta, and the cluster versions at which it can run, both ends included. See {@link Feature}. The stored data of a lower
  * version is converted to {@code minVersion}, so that version limits only which releases may run together.
  *
- * @param name such as "0.6.0"
+ * @param name such as "0.7.0"
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.8.0", 6, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.8.0", 7, Feature.newestVersion());
 
     public boolean supports(int clusterVersion) {
         return minVersion <= clusterVersion && clusterVersion <= maxVersion;

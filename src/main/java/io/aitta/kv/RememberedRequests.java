@@ -102,9 +102,7 @@ final class RememberedRequests {
                 .setOutcome(outcome.toByteString())
                 .build()
                 .toByteString();
-        int window = operation.getRequestId().getAlternates()
-                ? keys.requests().current()
-                : RequestRows.windowOf(keys.clockMillis());
+        int window = keys.requests().current();
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
             putRequest(
                     firstKey,

@@ -161,7 +161,6 @@ final class Transactions {
 
     /** @param place of the message that has the range */
     private static void checkRange(KeyRange range, String place, Checks checks) {
-        checks.feature(Feature.RANGES, place);
         checks.range(range, place + ".range");
     }
 

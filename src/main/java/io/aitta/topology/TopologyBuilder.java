@@ -255,9 +255,7 @@ public final class TopologyBuilder {
     public TopologyBuilder setClusterVersion(int version) {
         otherFields.setClusterVersion(version);
         // The floors that the old cluster version has implied must outlast it.
-        boolean isUpgrade =
-                Feature.VERSION_FLOORS.isEnabledAt(version) && !base.epoch().equals(Epoch.ZERO);
-        return isUpgrade ? put(base.versionFloors()) : this;
+        return base.epoch().equals(Epoch.ZERO) ? this : put(base.versionFloors());
     }
 
     public TopologyBuilder put(VersionFloors floors) {

@@ -28,14 +28,16 @@ public final class VersionFloors extends RecordView<VersionFloorsRecord> {
      */
     private static final int OF_UNRECORDED_DROPS = 256;
 
+    /** The first cluster version at which every drop was recorded. */
+    private static final int RECORDED_SINCE_VERSION = 7;
+
     private VersionFloors(VersionFloorsRecord record) {
         super(record);
     }
 
     static VersionFloors in(TopologyRecord topology, Epoch epoch) {
         var floors = new VersionFloors(topology.getVersionFloors());
-        boolean areComplete =
-                epoch.equals(Epoch.ZERO) || Feature.VERSION_FLOORS.isEnabledAt(topology.getClusterVersion());
+        boolean areComplete = epoch.equals(Epoch.ZERO) || topology.getClusterVersion() >= RECORDED_SINCE_VERSION;
         return areComplete ? floors : of(Math.max(floors.record.getShared(), OF_UNRECORDED_DROPS), floors.byName());
     }
 

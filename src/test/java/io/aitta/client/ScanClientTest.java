@@ -65,26 +65,15 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void onlyTheLastPageEndsAtItsLimitAndOnlyIfAllNodesKnowThat() {
+    void onlyTheLastPageEndsAtItsLimit() {
         put("k", 12);
         var options = ScanOptions.DEFAULT.limit(7).pageSize(5);
-        Await.until("the client knows the topology", () -> table.scope.calls().clusterVersion() > 0);
         keys(KeyRange.all(), options);
         assertThat(table.scanPage(KeyRange.all(), options.limit(5), ByteString.EMPTY)
                         .await()
                         .isLast())
                 .isFalse();
         assertThat(scans()).extracting(ScanRequest::getEndsAtLimit).containsExactly(false, true, false);
-
-        var topology = client.admin().getTopology(GetTopologyRequest.getDefaultInstance());
-        table.scope
-                .calls()
-                .learn(topology.toBuilder()
-                        .setEpoch(Long.MAX_VALUE)
-                        .setClusterVersion(6)
-                        .build());
-        assertThat(keys(KeyRange.all(), options.limit(1))).hasSize(1);
-        assertThat(scans().getLast().getEndsAtLimit()).isFalse();
     }
 
     @Test

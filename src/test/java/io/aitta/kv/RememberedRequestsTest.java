@@ -4,15 +4,19 @@ import static io.aitta.kv.rows.RequestRows.WINDOW_MILLIS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RequestId;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.record.v1.StoredRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -35,9 +39,9 @@ class RememberedRequestsTest {
             long wall = LAST_MILLI + elapsed + random.nextInt(-3, 4) * 3_600_000L;
             int fresh = writtenAt.size();
             writtenAt.add(elapsed);
-            state.apply(wall, Operations.removeExpired(10), increment(fresh, true));
+            state.apply(wall, Operations.removeExpired(10), increment(fresh));
             for (int id = fresh; id >= 0 && elapsed - writtenAt.get(id) < WINDOW_MILLIS; id--) {
-                assertThat(run(increment(id, true), wall).getRedis().getInteger())
+                assertThat(run(increment(id), wall).getRedis().getInteger())
                         .isEqualTo(id + 1);
             }
             if (step < 300 && random.nextInt(15) == 0) {
@@ -66,7 +70,7 @@ class RememberedRequestsTest {
                 run(Operations.removeExpired(10), LAST_MILLI);
             }
             for (int sent : new int[] {id, Math.max(0, id - writesPerPeriod + 1)}) {
-                assertThat(run(increment(sent, true), LAST_MILLI).getRedis().getInteger())
+                assertThat(run(increment(sent), LAST_MILLI).getRedis().getInteger())
                         .isEqualTo(sent + 1);
             }
             // The last minute of a term is not logged, so each of the two periods takes up to twice as long.
@@ -77,27 +81,26 @@ class RememberedRequestsTest {
 
     @Test
     void aRowInAnotherWindowOutlastsTheLoggedPeriod() {
-        run(increment(1, true), LAST_MILLI);
+        run(increment(1), LAST_MILLI);
         state.pass(WINDOW_MILLIS - 1_000);
         run(Operations.removeExpired(10), LAST_MILLI);
-        run(increment(2, false), LAST_MILLI);
-        state.reload();
+        storeAtVersion6(2, 2);
         run(Operations.removeExpired(10), LAST_MILLI);
         state.pass(WINDOW_MILLIS - 1_000);
         run(Operations.removeExpired(10), LAST_MILLI);
 
-        assertThat(run(increment(2, false), LAST_MILLI).getRedis().getInteger()).isEqualTo(2);
+        assertThat(run(increment(2), LAST_MILLI).getRedis().getInteger()).isEqualTo(2);
     }
 
     @Test
     void theRowsOfClusterVersion6AreFoundAfterTheUpgradeAndThenDeleted() {
-        run(increment(1, false), LAST_MILLI);
-        run(increment(2, true), LAST_MILLI);
-        assertThat(run(increment(1, true), LAST_MILLI + WINDOW_MILLIS)
+        storeAtVersion6(1, 7);
+        run(increment(2), LAST_MILLI);
+        assertThat(run(increment(1), LAST_MILLI + WINDOW_MILLIS)
                         .getRedis()
                         .getInteger())
-                .isEqualTo(1);
-        assertThat(run(increment(2, false), LAST_MILLI).getRedis().getInteger()).isEqualTo(2);
+                .isEqualTo(7);
+        assertThat(run(increment(2), LAST_MILLI).getRedis().getInteger()).isEqualTo(1);
 
         endPeriod();
         assertThat(requestRows()).isEqualTo(1);
@@ -108,7 +111,7 @@ class RememberedRequestsTest {
         var key = ByteString.copyFromUtf8("n");
         var stamp = SessionStamp.newBuilder().setClientId(key).setSequence(1).build();
         var attempts = List.of(
-                withId(1, true, TestOperations.increment(key, 1, 0, null)), TestOperations.increment(key, 1, 0, stamp));
+                withId(1, TestOperations.increment(key, 1, 0, null)), TestOperations.increment(key, 1, 0, stamp));
         state.diskFull = Optional.of("the disk is full");
         assertThat(state.apply(1, attempts))
                 .allMatch(outcome ->
@@ -130,12 +133,12 @@ class RememberedRequestsTest {
 
     @Test
     void aFullDiskDoesNotHideTheFirstOutcome() {
-        byte[] increment = increment(1, false);
+        byte[] increment = increment(1);
         run(increment, LAST_MILLI);
         state.diskFull = Optional.of("the disk is full");
 
         assertThat(run(increment, LAST_MILLI).getRedis().getInteger()).isEqualTo(1);
-        assertThat(run(increment(2, false), LAST_MILLI).getRejected().getReason())
+        assertThat(run(increment(2), LAST_MILLI).getRejected().getReason())
                 .isEqualTo(ErrorReason.DISK_FULL);
     }
 
@@ -145,9 +148,9 @@ class RememberedRequestsTest {
         assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.RECORD_VERSION);
         assertThat(lastEntry().getChanges(0).getKeepsRequests()).isFalse();
 
-        run(increment(1, false), LAST_MILLI);
+        run(increment(1), LAST_MILLI);
         assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
-        run(increment(2, false), LAST_MILLI - 2 * WINDOW_MILLIS);
+        run(increment(2), LAST_MILLI - 2 * WINDOW_MILLIS);
         state.reload();
         run(Operations.removeExpired(10), LAST_MILLI);
         state.pass(WINDOW_MILLIS / 2);
@@ -157,16 +160,34 @@ class RememberedRequestsTest {
         assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
     }
 
-    private static byte[] increment(int id, boolean alternates) {
-        return withId(id, alternates, Commands.write("incr", "n"));
+    /** Stores the reply of an increment in the window of the wall clock. */
+    private void storeAtVersion6(int id, long reply) {
+        var key = ByteString.copyFromUtf8("n");
+        var outcome = Outcome.newBuilder().setRedis(RedisReply.newBuilder().setInteger(reply));
+        var stored = StoredRequest.newBuilder().setOutcome(outcome.build().toByteString());
+        int bucket = SlotRange.ofKey(key.toByteArray()).firstBucket();
+        var effects = Effects.newBuilder().setTimestampMillis(LAST_MILLI).setRevision(state.revision);
+        effects.addChangesBuilder()
+                .setKey(key)
+                .getRequestBuilder()
+                .setKey(ByteString.copyFrom(RequestRows.key(bucket, RequestRows.windowOf(LAST_MILLI), hashOf(id))))
+                .setRow(stored.build().toByteString());
+        state.write(effects.build());
+        state.reload();
     }
 
-    private static byte[] withId(int id, boolean alternates, byte[] operation) {
-        var hash = ByteString.copyFromUtf8("%016d".formatted(id));
+    private static byte[] increment(int id) {
+        return withId(id, Commands.write("incr", "n"));
+    }
+
+    private static byte[] withId(int id, byte[] operation) {
         return Operations.with(
                 operation,
-                Operation.newBuilder()
-                        .setRequestId(RequestId.newBuilder().setHash(hash).setAlternates(alternates)));
+                Operation.newBuilder().setRequestId(RequestId.newBuilder().setHash(hashOf(id))));
+    }
+
+    private static ByteString hashOf(int id) {
+        return ByteString.copyFromUtf8("%016d".formatted(id));
     }
 
     private Outcome run(byte[] operation, long nowMillis) {

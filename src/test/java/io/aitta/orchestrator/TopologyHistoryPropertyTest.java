@@ -114,9 +114,9 @@ class TopologyHistoryPropertyTest {
     private static Topology bootstrapped() {
         var nodes = new ArrayList<NodeInfo>();
         for (int number = 0; number < 5; number++) {
-            // The cluster begins at version 6, so that there is an upgrade to finalize.
+            // The cluster begins at version 7, so that there is an upgrade to finalize.
             nodes.add(NodeInfo.unregistered(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1)
-                    .withRelease(new Release("first", 6, 6)));
+                    .withRelease(new Release("first", 7, 7)));
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
         var first = AdminRequests.createTable(
@@ -124,7 +124,7 @@ class TopologyHistoryPropertyTest {
         var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULT_REPLICAS);
         // Every node is upgraded, so that an upgrade can be finalized.
         var upgraded = Topologies.after(Topology.EMPTY, found).toBuilder();
-        nodes.forEach(node -> upgraded.put(node.withRelease(new Release("next", 6, 7))));
+        nodes.forEach(node -> upgraded.put(node.withRelease(new Release("next", 7, 8))));
         return upgraded.build();
     }
 }

@@ -93,7 +93,7 @@ public record BatchService(
         }
         var writes = new ArrayList<Write>();
         var places = new HashMap<ByteString, Integer>();
-        var id = IdempotencyKey.of(request, request.getHeader(), table, call);
+        var id = IdempotencyKey.of(request, request.getHeader(), call);
         // The entries with leases go to the coordinator. They come last, because each change of the path waits for the
         // earlier writes.
         var plainFirst = IntStream.concat(indexesOf(request, false), indexesOf(request, true));
@@ -128,7 +128,7 @@ public record BatchService(
             throw ApiException.inField(
                     ErrorReason.BAD_LEASE, field, "only a string can have a lease, not a collection");
         }
-        checks.lease(entry.getLease(), field, table, call);
+        checks.lease(entry.getLease(), field, call);
     }
 
     private static Write write(KeyValue entry, byte[] operation, TableRoutes table) {
@@ -160,7 +160,7 @@ public record BatchService(
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         checkKeys(request.getKeysList());
         var writes = new ArrayList<Write>();
-        var id = IdempotencyKey.of(request, request.getHeader(), table, call);
+        var id = IdempotencyKey.of(request, request.getHeader(), call);
         Multiset<ByteString> earlier = HashMultiset.create();
         for (int i = 0; i < request.getKeysCount(); i++) {
             ByteString key = request.getKeys(i);

@@ -27,15 +27,13 @@ import java.util.Optional;
 public final class IdempotencyKey {
     private static final String FIELD = "header.request_id";
     private static final int MAX_BYTES = 128;
-    public static final IdempotencyKey NONE = new IdempotencyKey("", "", 0, false);
+    public static final IdempotencyKey NONE = new IdempotencyKey("", "", 0);
 
     private final String user;
     private final String id;
     private final long fingerprint;
-    private final boolean alternates;
 
-    private IdempotencyKey(String user, String id, long fingerprint, boolean alternates) {
-        this.alternates = alternates;
+    private IdempotencyKey(String user, String id, long fingerprint) {
         this.user = user;
         this.id = id;
         this.fingerprint = fingerprint;
@@ -44,10 +42,9 @@ public final class IdempotencyKey {
     /**
      * The key of a request. If the header has no id, the key adds nothing to operations.
      *
-     * @throws ApiException if the id is too long, or the cluster's version does not have request ids yet, or if gRPC has retried a write
-     *     whose attempts cannot be recognized
+     * @throws ApiException if the id is too long, or if gRPC has retried a write whose attempts cannot be recognized
      */
-    public static IdempotencyKey of(Message request, RequestHeader header, TableRoutes table, Call call) {
+    public static IdempotencyKey of(Message request, RequestHeader header, Call call) {
         String id = header.getRequestId();
         if (id.isEmpty() && !header.hasSession() && call.context().isRetriedChange()) {
             throw ApiException.outcomeUnknown(
@@ -57,7 +54,7 @@ public final class IdempotencyKey {
         } else if (id.isEmpty()) {
             return NONE;
         }
-        return of(id, FIELD, fingerprintOf(request), table, call);
+        return of(id, FIELD, fingerprintOf(request), call);
     }
 
     /**
@@ -65,11 +62,11 @@ public final class IdempotencyKey {
      *
      * @throws ApiException if the id is too long
      */
-    public static IdempotencyKey ofRepeatable(String id, String field, TableRoutes table, Call call) {
-        return id.isEmpty() ? NONE : of(id, field, 0, table, call);
+    public static IdempotencyKey ofRepeatable(String id, String field, Call call) {
+        return id.isEmpty() ? NONE : of(id, field, 0, call);
     }
 
-    private static IdempotencyKey of(String id, String field, long fingerprint, TableRoutes table, Call call) {
+    private static IdempotencyKey of(String id, String field, long fingerprint, Call call) {
         int bytes = id.getBytes(UTF_8).length;
         if (bytes > MAX_BYTES) {
             throw ApiException.inField(
@@ -78,11 +75,7 @@ public final class IdempotencyKey {
                             "a request id has at most " + MAX_BYTES + " bytes, not " + bytes + "; use a random UUID")
                     .asFinal();
         }
-        return new IdempotencyKey(
-                call.context().user(),
-                id,
-                fingerprint,
-                Feature.ALTERNATING_REQUEST_WINDOWS.isEnabledAt(table.clusterVersion()));
+        return new IdempotencyKey(call.context().user(), id, fingerprint);
     }
 
     /** The header is left out, because a retry may have a newer epoch. */
@@ -133,7 +126,7 @@ public final class IdempotencyKey {
         return RequestId.newBuilder()
                 .setHash(ByteString.copyFrom(hash, 0, RequestRows.HASH_BYTES))
                 .setFingerprint(fingerprint)
-                .setAlternates(alternates)
+                .setAlternates(true)
                 .build();
     }
 }

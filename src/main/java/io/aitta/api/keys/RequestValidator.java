@@ -99,11 +99,10 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /** @param id empty if the write has no lease */
-    void lease(String id, String field, TableRoutes table, Call call) {
+    void lease(String id, String field, Call call) {
         if (id.isEmpty()) {
             return;
         }
-        feature(Feature.KEY_LEASES, field, table);
         if (!LeaseId.parse(id, field).isOf(call.context().user())) {
             throw ApiException.inField(ErrorReason.LEASE_NOT_FOUND, field, LeaseMembers.NOT_FOUND);
         }

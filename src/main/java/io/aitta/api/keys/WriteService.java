@@ -53,7 +53,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         boolean attachesKey = keys.size() > 1 && LeaseKeys.contains(keys.getLast());
         var slots = attachesKey || Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
         if (!Operations.onlyReads(operation)) {
-            IdempotencyKey.of(request, header, table, call).addTo(operation, keys.get(0));
+            IdempotencyKey.of(request, header, call).addTo(operation, keys.get(0));
         }
         var target = new Target(routing, table, slots, header.getEpoch());
         byte[] encoded = validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)));
@@ -111,7 +111,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
 
         @Override
         public void lease(String id, String field) {
-            validator.lease(id, field, table, call);
+            validator.lease(id, field, call);
         }
 
         @Override

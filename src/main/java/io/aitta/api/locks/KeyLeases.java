@@ -113,7 +113,7 @@ public record KeyLeases(Environment environment) {
         if (!written.getSucceeded()) {
             return renewRecord(keys);
         }
-        var ifUnchanged = keys.lease().renewal(alive(keys), true).toBuilder()
+        var ifUnchanged = keys.lease().renewal(alive(keys)).toBuilder()
                 .addCompares(LockKeys.hasVersion(keys.lease().key(), written.getVersion()));
         return run(ifUnchanged).thenCompose(renewed -> {
             if (!renewed.getSucceeded()) {
@@ -145,7 +145,7 @@ public record KeyLeases(Environment environment) {
     }
 
     private CompletionStage<Boolean> renewRecord(LockKeys keys) {
-        return environment.run(keys.lease().renewal(alive(keys), true)).thenApply(TransactionResponse::getSucceeded);
+        return environment.run(keys.lease().renewal(alive(keys))).thenApply(TransactionResponse::getSucceeded);
     }
 
     /** Completes when the lease's keys are gone. */

@@ -107,7 +107,7 @@ public final class LeaseReaper {
 
     /** A record that has had a version for at least this many nanoseconds. */
     private record Unchanged(LockKeys keys, Claim claim, long version, long nanos) {
-        /** A node of release 0.6.0 grants a lock with any name, and that must not stop the reaper. */
+        /** A lock of release 0.6.0 can have any name, and that must not stop the reaper. */
         private boolean isOfLock() {
             return !(LeaseKeys.contains(keys.key()) && LeaseId.isValid(LeaseKeys.idIn(keys.key())));
         }
@@ -150,7 +150,7 @@ public final class LeaseReaper {
         var age = ByteString.copyFromUtf8(Long.toString(NANOSECONDS.toMillis(nowNanos - recovery.nanos)));
         return leases.run()
                 .apply(key.transaction()
-                        .addThenOperations(LockKeys.set(key.key(), age, 0))
+                        .addThenOperations(LockKeys.set(key.key(), age))
                         .build())
                 .toCompletableFuture();
     }

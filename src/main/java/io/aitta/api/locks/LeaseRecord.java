@@ -49,7 +49,7 @@ record LeaseRecord(LockKeys lock) {
                 .setKey(usedBytesKey())
                 .setAmount(bytesOf(next) - bytesOf(earlier));
         var change = lease.transaction()
-                .addThenOperations(next.map(claim -> lease.write(claim, true)).orElse(LockKeys.delete(lease.key())))
+                .addThenOperations(next.map(claim -> lease.write(claim)).orElse(LockKeys.delete(lease.key())))
                 .addThenOperations(TransactionOperation.newBuilder().setIncrement(count));
         earlier.ifPresent(claim -> change.addCompares(lease.isHeldBy(claim)));
         return change;

@@ -69,13 +69,13 @@ public record LeaseService(
     private static final SecureRandom RANDOM = new SecureRandom();
 
     public CompletionStage<GrantLeaseResponse> grant(GrantLeaseRequest request, Call call) {
-        TableRoutes table = checkTable(request.getTable(), "GrantLease");
+        checkTable(request.getTable());
         long millis = request.getLeaseMillis();
         if (millis < MIN_LEASE_MILLIS || millis > MAX_LEASE_MILLIS) {
             throw ApiException.inField(
                     ErrorReason.BAD_LEASE, "lease_millis", "a lease must last between one second and one day");
         }
-        var key = IdempotencyKey.ofRepeatable(request.getRequestId(), "request_id", table, call);
+        var key = IdempotencyKey.ofRepeatable(request.getRequestId(), "request_id", call);
         return grant(request, key, 0, call)
                 .thenApply(id ->
                         GrantLeaseResponse.newBuilder().setLease(id.text()).build());
@@ -127,7 +127,7 @@ public record LeaseService(
     }
 
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request, Call call) {
-        checkTable(request.getTable(), "KeepAlive");
+        checkTable(request.getTable());
         return own(request.getTable(), request.getLease(), call)
                 .map(keyLeases(() -> call)::keepAlive)
                 .orElseGet(() -> completedFuture(false))
@@ -136,17 +136,15 @@ public record LeaseService(
     }
 
     public CompletionStage<RevokeLeaseResponse> revoke(RevokeLeaseRequest request, Call call) {
-        checkTable(request.getTable(), "RevokeLease");
+        checkTable(request.getTable());
         var response = RevokeLeaseResponse.getDefaultInstance();
         return own(request.getTable(), request.getLease(), call)
                 .map(keys -> keyLeases(() -> call).revoke(keys).thenApply(revoked -> response))
                 .orElseGet(() -> completedFuture(response));
     }
 
-    private TableRoutes checkTable(String name, String method) {
-        TableRoutes table = validator.writable(name, RequestHeader.getDefaultInstance(), routing.now());
-        validator.feature(Feature.KEY_LEASES, method, table);
-        return table;
+    private void checkTable(String name) {
+        validator.writable(name, RequestHeader.getDefaultInstance(), routing.now());
     }
 
     /** Empty for the lease of another user, which the caller cannot tell from one that has ended. */
@@ -219,11 +217,6 @@ public record LeaseService(
         return completedFuture(step).thenComposeAsync(Supplier::get, threads).exceptionally(failure -> {
             throw ApiException.of(failure).ofRepeatableRequest();
         });
-    }
-
-    /** Whether the cluster version enables lease records. */
-    boolean hasRecords() {
-        return Feature.LEASE_RECORDS.isEnabledAt(routing.now().topology().getClusterVersion());
     }
 
     /** How often {@code _meta} has been recovered by force. */

@@ -16,13 +16,12 @@ import java.util.function.Function;
  * the record is always changed first. A failure in between leaves either a record that ends with its lease, or a claim that counts for nothing.
  *
  * @param run runs a transaction in its table, which may be {@code _meta}
- * @param hasRecords whether the cluster version enables lease records
  */
-public record Leases(Function<TransactionRequest, CompletionStage<TransactionResponse>> run, boolean hasRecords) {
+public record Leases(Function<TransactionRequest, CompletionStage<TransactionResponse>> run) {
     public CompletionStage<RenewResponse> renew(LockKeys keys, Claim claim) {
-        return (hasRecords ? renewRecord(keys, claim) : completedFuture(true))
+        return renewRecord(keys, claim)
                 .thenCompose(isRenewed -> isRenewed
-                        ? run.apply(keys.renewal(claim, hasRecords))
+                        ? run.apply(keys.renewal(claim))
                         : completedFuture(TransactionResponse.getDefaultInstance()))
                 .thenApply(renewed -> RenewResponse.newBuilder()
                         .setHeld(renewed.getSucceeded())
@@ -36,14 +35,14 @@ public record Leases(Function<TransactionRequest, CompletionStage<TransactionRes
             if (!read.getSucceeded()) {
                 return completedFuture(false);
             }
-            return succeeds(keys.lease().renewal(claim, true))
+            return succeeds(keys.lease().renewal(claim))
                     .thenCompose(isRenewed -> isRenewed || LockKeys.needsLease(read.getResults(0))
                             ? completedFuture(isRenewed)
                             : createRecord(keys, claim));
         });
     }
 
-    /** For a lock that was granted before the upgrade was finalized. */
+    /** For a lock that was granted before cluster version 7. */
     private CompletionStage<Boolean> createRecord(LockKeys keys, Claim claim) {
         return succeeds(new LeaseRecord(keys)
                 .replace(0, Optional.empty(), Optional.of(claim))
@@ -51,7 +50,7 @@ public record Leases(Function<TransactionRequest, CompletionStage<TransactionRes
     }
 
     public CompletionStage<?> release(LockKeys keys, Claim claim) {
-        return (hasRecords ? succeeds(new LeaseRecord(keys).release(claim).build()) : completedFuture(true))
+        return succeeds(new LeaseRecord(keys).release(claim).build())
                 .thenCompose(hadRecord -> run.apply(keys.release(claim)));
     }
 
@@ -62,7 +61,7 @@ public record Leases(Function<TransactionRequest, CompletionStage<TransactionRes
      */
     CompletionStage<Optional<Claim>> holderIn(LockKeys keys, TransactionResult read) {
         Optional<Claim> claim = LockKeys.claimIn(read);
-        if (claim.isEmpty() || !hasRecords || !LockKeys.needsLease(read)) {
+        if (claim.isEmpty() || !LockKeys.needsLease(read)) {
             return completedFuture(claim);
         }
         var lease = keys.lease();

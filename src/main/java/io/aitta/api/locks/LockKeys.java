@@ -20,9 +20,6 @@ public record LockKeys(String table, ByteString key) {
     /** The claim is text, so that {@code aitta get} shows who holds the lock. */
     private static final Pattern CLAIM = Pattern.compile("(?s)lock (\\S+) (\\d{1,12})ms (.*)");
 
-    /** A claim without a lease record expires this long after its lease. */
-    private static final long MAX_CLOCK_SKEW_MILLIS = 10_000;
-
     /** The prefix of the lease records in {@code _meta}. Its hash tag lets a scan find them with one seek. */
     public static final ByteString LEASES = ByteString.copyFromUtf8("{leases}");
 
@@ -81,16 +78,15 @@ public record LockKeys(String table, ByteString key) {
         return hasValue(key, textOf(claim));
     }
 
-    /** @param hasLease whether the claim has a lease record. If not, only its time to live cleans it up */
-    TransactionOperation write(Claim claim, boolean hasLease) {
-        return set(key, textOf(claim), hasLease ? 0 : claim.getLeaseMillis() + MAX_CLOCK_SKEW_MILLIS);
+    TransactionOperation write(Claim claim) {
+        return set(key, textOf(claim));
     }
 
     /** Succeeds if the key has the claim, and then gives it a new version. */
-    TransactionRequest renewal(Claim claim, boolean hasLease) {
+    TransactionRequest renewal(Claim claim) {
         return transaction()
                 .addCompares(isHeldBy(claim))
-                .addThenOperations(write(claim, hasLease))
+                .addThenOperations(write(claim))
                 .build();
     }
 
@@ -135,12 +131,12 @@ public record LockKeys(String table, ByteString key) {
                 .build();
     }
 
-    /** @param timeToLiveMillis 0: none, whatever the table's default is */
-    static TransactionOperation set(ByteString key, ByteString value, long timeToLiveMillis) {
+    /** The key gets no time to live, whatever the table's default is. */
+    static TransactionOperation set(ByteString key, ByteString value) {
         var set = TransactionOperation.Set.newBuilder()
                 .setKey(key)
                 .setValue(value)
-                .setTimeToLiveMillis(timeToLiveMillis);
+                .setTimeToLiveMillis(0);
         return TransactionOperation.newBuilder().setSet(set).build();
     }
 

@@ -90,13 +90,13 @@ public final class LockService {
             @Override
             public CompletionStage<RenewResponse> renew(RenewRequest request) {
                 var keys = keysOf(request.getTable(), request.getKey());
-                return leases(step -> service.run(step, call)).renew(keys, checked(request.getClaim()));
+                return new Leases(step -> service.run(step, call)).renew(keys, checked(request.getClaim()));
             }
 
             @Override
             public CompletionStage<ReleaseResponse> release(ReleaseRequest request) {
                 var keys = keysOf(request.getTable(), request.getKey());
-                return leases(step -> service.run(step, call))
+                return new Leases(step -> service.run(step, call))
                         .release(keys, checked(request.getClaim()))
                         .thenApply(released -> ReleaseResponse.getDefaultInstance());
             }
@@ -133,10 +133,6 @@ public final class LockService {
 
     private static ApiException badClaim(String field, String rule) {
         return ApiException.inField(ErrorReason.BAD_CLAIM, "claim." + field, "the claim's " + field + " " + rule);
-    }
-
-    private Leases leases(Function<TransactionRequest, CompletionStage<TransactionResponse>> run) {
-        return new Leases(run, service.hasRecords());
     }
 
     /** Runs a transaction for a stream, whose client has not set its deadline. */
@@ -219,11 +215,6 @@ public final class LockService {
         }
 
         @Override
-        public boolean hasLeaseRecords() {
-            return service.hasRecords();
-        }
-
-        @Override
         public int recoveries() {
             return service.recoveries();
         }
@@ -266,7 +257,7 @@ public final class LockService {
                         last -> last.map(known -> changed(keys, known.header, known.nanosUntilProgress()))
                                 .orElseGet(() -> CompletableFuture.completedFuture(true))
                                 .thenCompose(due -> run(keys.read().build()))
-                                .thenCompose(read -> leases(this::run)
+                                .thenCompose(read -> new Leases(this::run)
                                         .holderIn(keys, read.getResults(0))
                                         .thenApply(holder -> Optional.of(observed(last, read.getHeader(), holder)))))
                 .mapConcat(responses -> responses);

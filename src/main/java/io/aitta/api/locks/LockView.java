@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The keys of a lock, as a node has last read them.
  *
  * @param key the lock's own key
- * @param lease its lease record; empty before cluster version 7
+ * @param lease its lease record
  * @param tableBytes the size of all lease records of its table
  * @param millisSinceRecovery for how long at least no lease record has been lost
  */
@@ -59,21 +59,20 @@ record LockView(
 
     /**
      * @param table ends with the reads of the lock's key and of its queue
-     * @param meta the response to {@link LeaseRecord#read}; null before cluster version 7
+     * @param meta the response to {@link LeaseRecord#read}
      * @throws ApiException if the key holds other data
      */
     static LockView of(
-            TransactionResponse table, @Nullable TransactionResponse meta, @Nullable LockView before, long nowNanos) {
+            TransactionResponse table, TransactionResponse meta, @Nullable LockView before, long nowNanos) {
         TransactionResult key = table.getResults(table.getResultsCount() - 2);
         TransactionResult queue = table.getResults(table.getResultsCount() - 1);
-        TransactionResult lease = meta == null ? TransactionResult.getDefaultInstance() : meta.getResults(0);
         return new LockView(
                 table.getHeader(),
                 Holding.of(
-                        key, meta == null || !LockKeys.needsLease(key), before == null ? null : before.key, nowNanos),
-                Holding.of(lease, true, before == null ? null : before.lease, nowNanos),
-                meta == null ? 0 : LeaseRecord.numberIn(meta.getResults(1).getValue()),
-                meta == null || meta.getResultsCount() == 2
+                        key, !LockKeys.needsLease(key), before == null ? null : before.key, nowNanos),
+                Holding.of(meta.getResults(0), true, before == null ? null : before.lease, nowNanos),
+                LeaseRecord.numberIn(meta.getResults(1).getValue()),
+                meta.getResultsCount() == 2
                         ? Long.MAX_VALUE
                         : LeaseRecord.numberIn(meta.getResults(2).getValue()),
                 queue,

@@ -67,9 +67,6 @@ public final class LockWaiters {
         /** A short random word, without spaces. */
         String newOwner();
 
-        /** Whether the cluster version enables lease records. */
-        boolean hasLeaseRecords();
-
         /** How often {@code _meta} has been recovered by force. */
         int recoveries();
 
@@ -199,14 +196,9 @@ public final class LockWaiters {
             giveBack(ended);
         } else if (known != null) {
             proceedFrom(known);
-        } else if (!waiters.isEmpty() && environment.hasLeaseRecords()) {
+        } else if (!waiters.isEmpty()) {
             // A read takes no log entry, and a free lock needs no place in the queue.
             runAndRead(keys.transaction(), response -> {});
-        } else if (!waiters.isEmpty()) {
-            var ifUncontended = keys.transaction()
-                    .addCompares(LockKeys.hasVersion(keys.key(), 0))
-                    .addCompares(LockKeys.hasVersion(keys.queueKey(), 0));
-            writeClaim(ifUncontended, waiters.values().iterator().next(), false, false);
         }
     }
 
@@ -234,7 +226,7 @@ public final class LockWaiters {
         } else if (idleReads
                 >= (firstOwner.equals(Optional.of(WaitingLine.SILENT)) ? SILENT_GRACE_READS : GRACE_READS)) {
             skip(known, firstOwner.orElseThrow());
-        } else if (!changes(null).isEmpty() || hasExpiringQueue(known) || hasUnannounced()) {
+        } else if (!changes(null).isEmpty() || hasUnannounced()) {
             update();
         } else if (hasAppended && known.queue().getExisted() && known.line().isWorthShortening()) {
             shorten(known);
@@ -286,11 +278,6 @@ public final class LockWaiters {
 
     private boolean hasUnannounced() {
         return waiters.values().stream().anyMatch(waiter -> !waiter.isAnnounced);
-    }
-
-    /** A node of release 0.6.0 gives the queue a time to live. */
-    private boolean hasExpiringQueue(LockView known) {
-        return !waiters.isEmpty() && known.queue().hasRemainingMillis();
     }
 
     /** {@link Long#MAX_VALUE} if there is no holder, or no need to {@link #challenge} its client. */
@@ -351,14 +338,8 @@ public final class LockWaiters {
     private void take(LockView known, Waiter next) {
         var ifUnchanged = keys.transaction()
                 .addCompares(LockKeys.hasVersion(keys.key(), known.key().version()));
-        // Before cluster version 7, the versions of a table that was dropped and created again repeat.
-        known.key().claim().ifPresent(claim -> ifUnchanged.addCompares(keys.isHeldBy(claim)));
         boolean isTakeover = known.isHeldBy(next.claim)
                 && (next.ownLease == 0 || next.ownLease != known.lease().version());
-        if (!environment.hasLeaseRecords()) {
-            writeClaim(ifUnchanged, next, false, isTakeover);
-            return;
-        }
         var lease = known.lease();
         if (lease.claim().isEmpty() && known.tableBytes() >= LeaseRecord.MAX_TABLE_BYTES) {
             fail(ApiException.of(
@@ -372,7 +353,7 @@ public final class LockWaiters {
                 abandonGrantOf(next);
                 update();
             } else if (written.getSucceeded()) {
-                writeClaim(ifUnchanged, next, true, isTakeover);
+                writeClaim(ifUnchanged, next, isTakeover);
             } else {
                 update();
             }
@@ -388,8 +369,8 @@ public final class LockWaiters {
      * @param isTakeover whether the claim had the lock before. Another call may then have delivered that grant to the client, so
      *     this call must not release the lock if it is cancelled
      */
-    private void writeClaim(TransactionRequest.Builder request, Waiter holder, boolean hasLease, boolean isTakeover) {
-        send(request.addThenOperations(keys.write(holder.claim, hasLease)), changes(holder), response -> {
+    private void writeClaim(TransactionRequest.Builder request, Waiter holder, boolean isTakeover) {
+        send(request.addThenOperations(keys.write(holder.claim)), changes(holder), response -> {
             if (response.getSucceeded()) {
                 holder.ownGrant = isTakeover ? 0 : response.getVersion();
                 grant(holder, response.getVersion());
@@ -399,12 +380,12 @@ public final class LockWaiters {
 
     /**
      * Removes the waiters of an owner that has failed. More owners may have failed, and each would cost a grace period. So the
-     * other waiters become silent, until their nodes take them back. A node of release 0.6.0 would not do that.
+     * other waiters become silent, until their nodes take them back.
      */
     private void skip(LockView known, String failed) {
         idleReads = 0;
         var lines = new StringBuilder(WaitingLine.leave(WaitingLine.ANY, failed));
-        if (environment.hasLeaseRecords() && !failed.equals(WaitingLine.SILENT)) {
+        if (!failed.equals(WaitingLine.SILENT)) {
             known.line()
                     .idsOf(other -> !other.equals(failed) && !other.equals(owner))
                     .forEach(id -> lines.append(WaitingLine.join(id, WaitingLine.SILENT)));
@@ -459,24 +440,22 @@ public final class LockWaiters {
     }
 
     private List<TransactionOperation> append(String lines) {
-        var operations = new ArrayList<TransactionOperation>();
-        if (!lines.isEmpty()) {
-            var append = TransactionOperation.Append.newBuilder()
-                    .setKey(keys.queueKey())
-                    .setValue(ByteString.copyFromUtf8(lines));
-            operations.add(TransactionOperation.newBuilder().setAppend(append).build());
+        if (lines.isEmpty()) {
+            return List.of();
         }
+        var append = TransactionOperation.Append.newBuilder()
+                .setKey(keys.queueKey())
+                .setValue(ByteString.copyFromUtf8(lines));
         // A new key gets the table's default time to live.
-        if (!lines.isEmpty() || view != null && hasExpiringQueue(view)) {
-            var persist = TransactionOperation.Persist.newBuilder().setKey(keys.queueKey());
-            operations.add(TransactionOperation.newBuilder().setPersist(persist).build());
-        }
-        return operations;
+        var persist = TransactionOperation.Persist.newBuilder().setKey(keys.queueKey());
+        return List.of(
+                TransactionOperation.newBuilder().setAppend(append).build(),
+                TransactionOperation.newBuilder().setPersist(persist).build());
     }
 
     private void shorten(LockView known) {
         var history = ByteString.copyFromUtf8(known.line().shortest());
-        var replace = history.isEmpty() ? LockKeys.delete(keys.queueKey()) : LockKeys.set(keys.queueKey(), history, 0);
+        var replace = history.isEmpty() ? LockKeys.delete(keys.queueKey()) : LockKeys.set(keys.queueKey(), history);
         runAndRead(ifQueueIsUnchanged(known).addThenOperations(replace), response -> hasAppended = false);
     }
 
@@ -490,10 +469,6 @@ public final class LockWaiters {
         waiters.values().forEach(waiter -> waiter.hasRead = true);
         run(request, response -> {
             then.accept(response);
-            if (!environment.hasLeaseRecords()) {
-                onResponse(response, null);
-                return;
-            }
             run(new LeaseRecord(keys).read(environment.recoveries()), meta -> onResponse(response, meta));
         });
     }
@@ -518,7 +493,7 @@ public final class LockWaiters {
         }
     }
 
-    private void onResponse(TransactionResponse table, @Nullable TransactionResponse meta) {
+    private void onResponse(TransactionResponse table, TransactionResponse meta) {
         long now = environment.nanos();
         LockView known;
         try {

@@ -91,7 +91,7 @@ public final class ReaperService {
     /** Begins what is due. Does not block. */
     public void tick() {
         long index = service.partitions().localAppliedIndex(PartitionId.META);
-        if (index < 0 || !service.hasRecords()) {
+        if (index < 0) {
             usedBytes = Map.of();
             return;
         }
@@ -105,7 +105,7 @@ public final class ReaperService {
 
     /** The next pass does not wait for the writes of this one, so a table that is down delays no other table's leases. */
     private void reap(long index) {
-        var leases = new Leases(step -> service.run(step, newCall()), true);
+        var leases = new Leases(step -> service.run(step, newCall()));
         scan(PartitionId.META, RECORDS, ReadLevel.EVENTUAL, null, new ArrayList<>())
                 .thenApplyAsync(
                         rows -> {

@@ -21,8 +21,8 @@
  * happens to the table, from a deleted key to a restore, can end a holder's renewals, but cannot free its lock.
  *
  * <p><b>The lock's own key</b> has the claim too ({@code LockKeys}). Its version is the fencing token, transactions can compare it, and
- * its changes wake the waiters. Before cluster version 7 there are no lease records, and the same rule applies to this key instead.
- * Such a claim is recognized by its time to live, and is respected at any cluster version.
+ * its changes wake the waiters. A claim that was stored before cluster version 7 has a time to live and no lease record, so the
+ * same rule applies to this key instead.
  *
  * <p><b>Fairness rests on a third key</b>, to which the nodes append their changes of the queue ({@code WaitingLine}). Appends do not
  * conflict, so the order of arrival is that of the log. A lost or wrong queue can cost a waiter its place, but never grants a held lock.

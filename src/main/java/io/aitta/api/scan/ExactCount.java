@@ -83,11 +83,6 @@ final class ExactCount {
     /** Counts a key, and returns whether the caller must call {@link #addSize} for it. */
     private synchronized boolean addNeedsSize(Row row) {
         keys++;
-        if (row.value().fields() == 0) {
-            // Only a replica of release 0.6.0 sends strings.
-            bytes += row.bytes();
-            return false;
-        }
         bytes += row.key().size();
         if (sizedKeys == MAX_SIZED_KEYS) {
             unsizedRows += row.value().fields();

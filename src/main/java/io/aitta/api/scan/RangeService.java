@@ -70,7 +70,7 @@ public record RangeService(
     private CompletionStage<Long> newestVersionToRemove(
             DeleteRangeRequest request, TableRoutes table, TaggedKeys keys, Call call) {
         var header = request.getHeader();
-        var id = IdempotencyKey.of(request, header, table, call);
+        var id = IdempotencyKey.of(request, header, call);
         if (header.getRequestId().isEmpty() && !header.hasSession()) {
             return CompletableFuture.completedFuture(Long.MAX_VALUE);
         }
@@ -121,7 +121,7 @@ public record RangeService(
         // All partitions get the same write session stamp. If a partition splits before a retry, the new partition then
         // recognizes the retry as a duplicate of what its parent has already applied.
         byte[] operation = Operations.deleteRange(span, RequestValidator.stamp(header, 0));
-        var id = IdempotencyKey.of(request, header, table, call);
+        var id = IdempotencyKey.of(request, header, call);
         var writes = table.writeAll(span.slots(), id.addTo(operation, ByteString.EMPTY, 0));
         return partitions
                 .writeAll(call.inOrder(writes), acknowledgement, call.deadlineNanos())

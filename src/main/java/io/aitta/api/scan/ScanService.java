@@ -114,17 +114,11 @@ public record ScanService(
         });
     }
 
-    /** @throws ApiException if the request needs a feature that is not enabled */
-    private static Mode modeOf(ScanRequest request, TableRoutes table) {
-        if (!request.getReverse() && !request.getWithCondition()) {
-            return request.getOrdered() ? Mode.ASCENDING : Mode.BY_BUCKET;
+    private static Mode modeOf(ScanRequest request) {
+        if (request.getReverse()) {
+            return Mode.DESCENDING;
         }
-        if (!Feature.RANGES.isEnabledAt(table.clusterVersion())) {
-            String field = request.getReverse() ? "reverse" : "with_condition";
-            throw ApiException.inField(
-                    ErrorReason.UPGRADE_NOT_FINALIZED, field, Feature.RANGES.notEnabled("'" + field + "'"));
-        }
-        return request.getReverse() ? Mode.DESCENDING : Mode.ASCENDING;
+        return request.getOrdered() || request.getWithCondition() ? Mode.ASCENDING : Mode.BY_BUCKET;
     }
 
     /** The pages of one call. Request a page only after the previous one has completed. */
@@ -155,7 +149,7 @@ public record ScanService(
             table = routing.now().table(request.getTable());
             var range = ResolvedRange.of(request.getRange(), table, limits)
                     .at(request.getHeader().getSnapshot());
-            var mode = modeOf(request, table);
+            var mode = modeOf(request);
             part = mode.isOrdered() ? range.inKeyOrder(request.getReverse(), request.getWithCondition()) : range;
             var freshness = ReadFreshness.of(
                     request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);

@@ -67,7 +67,7 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
         TableRoutes table = tableOf(request);
         SlotRange slots = slotsOf(request, table);
         ByteString name = IdempotencyKey.ofRepeatable(
-                        request.getHeader().getRequestId(), "header.request_id", table, call)
+                        request.getHeader().getRequestId(), "header.request_id", call)
                 .hash(0)
                 .orElseGet(() -> random(REQUEST_BYTES))
                 .concat(random(ATTEMPT_BYTES));
@@ -84,9 +84,7 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
 
     /** The table of a request, if it can have snapshots. */
     public TableRoutes tableOf(TakeSnapshotRequest request) {
-        TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-        TableSnapshot.requireEnabled(table);
-        return table;
+        return checks.writable(request.getTable(), request.getHeader(), routing.now());
     }
 
     /** The slots that the request's snapshot must have. */
@@ -240,7 +238,7 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
         if (!request.getSnapshot().isEmpty()) {
             throw ApiException.inField(ErrorReason.BAD_SNAPSHOT, field, "set either snapshot or " + field);
         }
-        ByteString prefix = IdempotencyKey.ofRepeatable(request.getTakeRequestId(), field, table, call)
+        ByteString prefix = IdempotencyKey.ofRepeatable(request.getTakeRequestId(), field, call)
                 .hash(0)
                 .orElseThrow();
         return sendToEach(

@@ -17,7 +17,7 @@ import java.nio.ByteBuffer;
  * looked up in both. So finding a row takes no clock, and nothing that a split, a merge or a coordinator would have to pass on.
  * The apply state says which windows may have rows.
  *
- * <p>Below cluster version 7, a row's window follows from the wall clock instead: see {@link #windowOf}.
+ * <p>The window of a row that was written below cluster version 7 follows from the wall clock instead: see {@link #windowOf}.
  */
 public final class RequestRows {
     public static final long WINDOW_MILLIS = 600_000;

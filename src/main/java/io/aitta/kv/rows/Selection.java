@@ -14,7 +14,7 @@ public record Selection(KeySpan span, SlotRange slots, Mode mode) {
         FROM_RANDOM_KEY,
         /**
          * For a scan: by bucket, and a page only counts the keys whose size follows from their own row. It returns the others,
-         * which are large collections. A replica of release 0.6.0 returns all keys.
+         * which are large collections.
          */
         COUNTING,
         /** For a count: adds the size of the elements of collections, which doubles its cost. */

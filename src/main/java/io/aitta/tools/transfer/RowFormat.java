@@ -77,20 +77,21 @@ public enum RowFormat {
 
         @Override
         void write(Row row, long number, ByteArrayOutputStream out) throws IOException {
-            writeCsv(row, List.of(textOf(row.expiresAtMillis()), Long.toString(number), ""), out);
-        }
-    },
-
-    /** CSV before {@link io.aitta.common.Feature#NUMBERED_CSV}. Only exports choose it. */
-    PLAIN_CSV("\"\n", "\"\n") {
-        @Override
-        byte[] header() {
-            return headerOf(PLAIN_COLUMNS);
-        }
-
-        @Override
-        void write(Row row, long number, ByteArrayOutputStream out) throws IOException {
-            writeCsv(row, List.of(), out);
+            try (CsvGenerator csv = CSV_FACTORY.createGenerator(out)) {
+                csv.setSchema(CSV_SCHEMA);
+                csv.writeStartArray();
+                csv.writeString(Row.encode(row.key()));
+                csv.writeString(Row.encodingOf(row.key()));
+                csv.writeString(row.text());
+                csv.writeString(row.encoding());
+                csv.writeString(textOf(row.remainingMillis()));
+                csv.writeString(row.typeName());
+                csv.writeString(Long.toString(row.offset()));
+                csv.writeString(textOf(row.expiresAtMillis()));
+                csv.writeString(Long.toString(number));
+                csv.writeString("");
+                csv.writeEndArray();
+            }
         }
     };
 
@@ -153,24 +154,6 @@ public enum RowFormat {
         return number.isPresent() ? Long.toString(number.getAsLong()) : "";
     }
 
-    private static void writeCsv(Row row, List<String> moreFields, ByteArrayOutputStream out) throws IOException {
-        try (CsvGenerator csv = CSV_FACTORY.createGenerator(out)) {
-            csv.setSchema(CSV_SCHEMA);
-            csv.writeStartArray();
-            csv.writeString(Row.encode(row.key()));
-            csv.writeString(Row.encodingOf(row.key()));
-            csv.writeString(row.text());
-            csv.writeString(row.encoding());
-            csv.writeString(textOf(row.remainingMillis()));
-            csv.writeString(row.typeName());
-            csv.writeString(Long.toString(row.offset()));
-            for (String field : moreFields) {
-                csv.writeString(field);
-            }
-            csv.writeEndArray();
-        }
-    }
-
     /** The last bytes of each row that {@link #write} writes. A row without them is invalid. */
     byte[] rowEnd() {
         return rowEnd.getBytes(StandardCharsets.UTF_8);
@@ -183,7 +166,7 @@ public enum RowFormat {
 
     /** An export without rows. It must differ from a file that was cut after its {@link #header}. */
     byte[] emptyFile() {
-        return this == JSONL ? EMPTY_JSONL.getBytes(StandardCharsets.UTF_8) : PLAIN_CSV.header();
+        return this == JSONL ? EMPTY_JSONL.getBytes(StandardCharsets.UTF_8) : headerOf(PLAIN_COLUMNS);
     }
 
     /** The first byte of every export with rows. Alone, it is a truncated file. */
@@ -203,7 +186,7 @@ public enum RowFormat {
 
     /** Returns the format with this name: {@code jsonl} or {@code csv}. */
     public static Optional<RowFormat> named(String name) {
-        return Stream.of(JSONL, CSV)
+        return Stream.of(values())
                 .filter(format -> format.word().equalsIgnoreCase(name))
                 .findFirst();
     }

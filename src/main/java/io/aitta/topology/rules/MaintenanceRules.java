@@ -120,22 +120,18 @@ public final class MaintenanceRules {
         var next = topology.toBuilder();
         for (NodeId id : nodes) {
             NodeInfo node = Validation.node(topology, id);
-            Maintenance granted =
+            Maintenance longer =
                     node.maintenance().map(old -> longerOf(old, wanted)).orElse(wanted);
-            if (Feature.MAINTENANCE_DURATIONS.isEnabledAt(topology.clusterVersion())) {
-                long before = node.maintenance()
-                        .map(old -> Maintenances.longestMillis(old, now.nowMillis()))
-                        .orElse(0L);
-                granted = granted.toBuilder()
-                        .setRequests(granted.getRequests() + 1)
-                        .setLongestMillis(Math.max(before, millis))
-                        .setLastMillis(millis)
-                        .build();
-            }
-            NodeInfo after = node.withMaintenance(Optional.of(granted));
-            if (!after.equals(node)) {
-                next.put(after).describe("node %s is in maintenance for %d s", id, millis / 1_000);
-            }
+            long before = node.maintenance()
+                    .map(old -> Maintenances.longestMillis(old, now.nowMillis()))
+                    .orElse(0L);
+            Maintenance granted = longer.toBuilder()
+                    .setRequests(longer.getRequests() + 1)
+                    .setLongestMillis(Math.max(before, millis))
+                    .setLastMillis(millis)
+                    .build();
+            next.put(node.withMaintenance(Optional.of(granted)))
+                    .describe("node %s is in maintenance for %d s", id, millis / 1_000);
         }
         return next;
     }

@@ -81,11 +81,6 @@ final class TableRules {
                 usable.stream().map(Placement.Candidate::id).toList());
 
         var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
-        if (!Feature.VERSION_FLOORS.isEnabledAt(topology.clusterVersion())) {
-            // An orchestrator of release 0.6.0 may drop the table, and would not raise the floor.
-            next.put(topology.versionFloors().above(table));
-        }
-
         CoordinatorRules.addIfDue(next, table, () -> CoordinatorRules.place(next.preview(), table, now.up()));
         // The initial placement ignores the primary zones, so a table that has them must be balanced.
         boolean isDue =
@@ -207,9 +202,6 @@ final class TableRules {
      * but by the node that receives the request.
      */
     private static void checkOptions(Topology topology, TableOptions options) {
-        if (options.getPreviousValues()) {
-            Validation.requireFeature(topology, Feature.PREVIOUS_VALUES, "options.previous_values");
-        }
         if (options.getDefaultReadConsistency() == ReadConsistency.READ_CONSISTENCY_LEASE) {
             Validation.requireFeature(topology, Feature.CONFIRMED_READS, "options.default_read_consistency");
         }

@@ -47,7 +47,7 @@ final class UserRules {
                 ErrorReason.BAD_USER,
                 "name",
                 "Redis clients send the name 'default' with any token; choose another one");
-        checkGrants(topology, request.getGrantsList());
+        checkGrants(request.getGrantsList());
         checkCredential(request);
         var user = User.newBuilder()
                 .setName(name)
@@ -94,7 +94,7 @@ final class UserRules {
                 "grants",
                 "nothing would change; give grants, no_scripts, flush or end_overlap");
         if (request.getGrantsCount() > 0) {
-            checkGrants(topology, request.getGrantsList());
+            checkGrants(request.getGrantsList());
         }
         User before = user(topology, request.getName());
         var user = before.toBuilder();
@@ -257,7 +257,7 @@ final class UserRules {
         check("token_hash", () -> UserSyntax.checkHash(hash));
     }
 
-    private static void checkGrants(Topology topology, List<String> grants) {
+    private static void checkGrants(List<String> grants) {
         rejectField(
                 grants.isEmpty(),
                 ErrorReason.BAD_USER,
@@ -271,9 +271,6 @@ final class UserRules {
                 "the grants of a user have at most " + MAX_GRANT_CHARACTERS + " characters, not " + characters
                         + "; use prefixes such as 'orders.*' instead of lists of tables");
         check("grants", () -> grants.forEach(UserSyntax::checkGrant));
-        if (grants.stream().anyMatch(grant -> grant.startsWith("monitor"))) {
-            Validation.requireFeature(topology, Feature.MONITOR_ROLE, "the role monitor");
-        }
     }
 
     private static void check(String field, Runnable syntax) {

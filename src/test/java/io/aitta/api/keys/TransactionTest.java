@@ -176,7 +176,6 @@ class TransactionTest {
 
     @Test
     void onlyARangeWithinAHashTagStaysInItsPartition() throws Exception {
-        enableRanges();
         for (String range : List.of("prefix: '{t}d/'", "tag: 't'", "prefix: 'd/'")) {
             kv.transaction(parse("then_operations {delete_range {range {" + range + "}}}"));
         }
@@ -189,7 +188,6 @@ class TransactionTest {
 
     @Test
     void aReadOfARangeInOnePartitionIsNotLogged() throws Exception {
-        enableRanges();
         kv.set(set("{t}a", "1").build());
 
         var response = kv.transaction(parse("then_operations {scan {range {tag: 't'}}}"));
@@ -200,7 +198,6 @@ class TransactionTest {
 
     @Test
     void anInvalidRangeIsRejectedWithItsField() throws Exception {
-        enableRanges();
         String[][] cases = {
             {"compares {range_condition {}}", "BAD_CONDITION", "compares[0].range_condition"},
             {"compares {range_condition {digest: 'short'}}", "BAD_CONDITION", "compares[0].range_condition.digest"},
@@ -224,7 +221,6 @@ class TransactionTest {
     void aTransactionHasALimitedNumberOfRangesBeyondAHashTag() throws Exception {
         var limits = new LimitSettings(1024, 524_288, 1_000, 1 << 20, 8, 32 << 20, 2, 2, 6);
         try (var generous = new OpenServer(OpenServer.GRPC, limits)) {
-            setVersion(generous, 7);
             var stub = KvGrpc.newBlockingStub(generous.channel);
             String wide = "then_operations {count {}} ";
 
@@ -235,59 +231,6 @@ class TransactionTest {
                     .with(Code.INVALID_ARGUMENT, "BAD_TRANSACTION")
                     .saying("at most 256 ranges");
         }
-    }
-
-    @Test
-    void rangesLeasesAndSnapshotsWaitForTheEndOfTheUpgrade() {
-        setVersion(open, 6);
-        String table = "default";
-        String lease = LeaseId.of(1, 1_000, "").text();
-        var batch = MultiSetRequest.newBuilder().setTable(table);
-        batch.addEntriesBuilder().setKey(utf8("k")).setLease(lease);
-        var atSnapshot = RequestHeader.newBuilder().setSnapshot(utf8("s"));
-        List<ThrowingCallable> calls = List.of(
-                () -> kv.transaction(parse("compares {range_condition {empty: true}}")),
-                () -> kv.transaction(parse("then_operations {set {key: 'k' lease: '" + lease + "'}}")),
-                () -> kv.set(set("k", "v").setLease(lease).build()),
-                () -> kv.multiSet(batch.build()),
-                () -> kv.grantLease(GrantLeaseRequest.newBuilder()
-                        .setTable(table)
-                        .setLeaseMillis(1_000)
-                        .build()),
-                () -> kv.keepAlive(KeepAliveRequest.newBuilder()
-                        .setTable(table)
-                        .setLease(lease)
-                        .build()),
-                () -> kv.revokeLease(RevokeLeaseRequest.newBuilder()
-                        .setTable(table)
-                        .setLease(lease)
-                        .build()),
-                () -> kv.takeSnapshot(
-                        TakeSnapshotRequest.newBuilder().setTable(table).build()),
-                () -> kv.closeSnapshot(CloseSnapshotRequest.newBuilder()
-                        .setTable(table)
-                        .setSnapshot(utf8("s"))
-                        .build()),
-                () -> kv.get(get("k").setHeader(atSnapshot).build()),
-                () -> kv.watch(WatchRequest.newBuilder()
-                                .setTable(table)
-                                .setList(true)
-                                .build())
-                        .next());
-
-        calls.forEach(call -> rejected(call)
-                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED")
-                .saying("needs cluster version 7"));
-    }
-
-    private void enableRanges() {
-        setVersion(open, 7);
-    }
-
-    private static void setVersion(OpenServer server, int clusterVersion) {
-        server.topology.publish(server.topology.current().toBuilder()
-                .setClusterVersion(clusterVersion)
-                .build());
     }
 
     private static TransactionRequest parse(String text) throws TextFormat.ParseException {

@@ -119,7 +119,7 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
         grant();
         passes(0, 9);
         recoveries = 1;
-        reaper.reap(records(), SECONDS.toNanos(10), 0, new Leases(this::run, true), leases);
+        reaper.reap(records(), SECONDS.toNanos(10), 0, new Leases(this::run), leases);
         passes(11, 21);
         assertThat(keys()).isEqualTo(3);
 
@@ -217,7 +217,7 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
     private void passes(int firstSecond, int lastSecond) {
         for (int second = firstSecond; second <= lastSecond; second++) {
             var rows = rowsOf(List.of(KEYS.lease().key(), LeaseReaper.ageKey(recoveries)));
-            reaper.reap(rows, SECONDS.toNanos(second), recoveries, new Leases(this::run, true), leases);
+            reaper.reap(rows, SECONDS.toNanos(second), recoveries, new Leases(this::run), leases);
         }
     }
 

@@ -28,8 +28,7 @@ class LeaseReaperTest {
                         .filter(one -> !one.hasGet())
                         .forEach(writes::add);
                 return CompletableFuture.completedFuture(TransactionResponse.getDefaultInstance());
-            },
-            true);
+            });
 
     private LeaseReaper reaper = new LeaseReaper();
 

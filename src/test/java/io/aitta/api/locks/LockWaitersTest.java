@@ -86,11 +86,6 @@ class LockWaitersTest implements LockWaiters.Environment, LockWaiters.Listener {
     }
 
     @Override
-    public boolean hasLeaseRecords() {
-        return true;
-    }
-
-    @Override
     public int recoveries() {
         return 0;
     }

@@ -165,7 +165,7 @@ final class RangeWriter implements ShellRanges.Client {
             byte[] hash =
                     Hashing.murmur3_128().hashUnencodedChars(name + ++requests).asBytes();
             operation.setRequestId(
-                    RequestId.newBuilder().setHash(ByteString.copyFrom(hash)).setAlternates(true));
+                    RequestId.newBuilder().setHash(ByteString.copyFrom(hash)));
         }
         long beginNanos = world.now();
         untilKnown(operation.build(), outcome -> {

@@ -65,7 +65,7 @@ enum ShellBug {
     CHILD_FORGETS_REQUEST_IDS(null),
     /** A partition finds its own request ids, but its table's coordinator does not. */
     COORDINATOR_IGNORES_REQUEST_IDS(null),
-    /** The memory of a request id is measured by the cluster's time, as at cluster version 6. */
+    /** A request id is found only within one window of the wall clock. */
     REQUEST_IDS_FOLLOW_WALL_CLOCK(null),
     /** A partition does not find the rejection of a request id, and so evaluates the request again. */
     FORGETS_REJECTIONS(null),
@@ -79,7 +79,7 @@ enum ShellBug {
     LEASE_BY_WALL_CLOCK(null),
     /** The keys of a lock have a time to live. */
     LOCK_KEYS_EXPIRE(null),
-    /** A lock has no lease record, so it is free as soon as its key is gone. */
+    /** A flush also deletes a lock's lease record, so the lock is free as soon as its key is gone. */
     LOCK_ENDS_WITH_ITS_KEY(null),
     /** A node whose change request is late learns of a release only after the grace period. */
     FIRST_WAITER_OVERSLEEPS(null),

@@ -92,6 +92,10 @@ final class ShellClocks {
         ownErrorMillis = 0;
     }
 
+    long commonErrorMillis() {
+        return commonErrorMillis;
+    }
+
     long errorMillisOf(ShellNode node) {
         return commonErrorMillis + (node.id.value().equals("n" + wrongNode) ? ownErrorMillis : 0);
     }

@@ -305,7 +305,7 @@ final class ShellLeases {
                 noRecordsNanos = rows.isEmpty() ? Math.max(noRecordsNanos, sentNanos) : noRecordsNanos;
                 long nanos = process.deadline(0) * (world.planted == ShellBug.KEYS_VANISH_EARLY ? 3 : 1);
                 reapers.computeIfAbsent(process, first -> new LeaseReaper())
-                        .reap(rows, nanos, 0, new Leases(this::run, true), new KeyLeases(this));
+                        .reap(rows, nanos, 0, new Leases(this::run), new KeyLeases(this));
             });
         }
 

@@ -50,16 +50,13 @@ final class ShellLocks {
         /** A holder must then keep the lock for its whole lease. */
         NONE,
         /** Its keys are flushed, or replaced by earlier values as in a restore. */
-        WIPES,
-        /** The nodes begin without lease records, and learn of the finalized upgrade at different times. */
-        UPGRADE
+        WIPES
     }
 
     private final ShellWorld world;
     private final LockKeys keys = new LockKeys(ShellOrchestrator.TABLE, ByteString.copyFromUtf8("the-lock"));
     private final Map<ShellProcess, LockWaiters> waiters = new IdentityHashMap<>();
     private final Map<ShellProcess, LeaseReaper> reapers = new IdentityHashMap<>();
-    private final Map<NodeId, Long> upgradeNanos = new HashMap<>();
     private final List<Client> clients;
     private final Disturbance disturbance;
     private final long leaseMillis;
@@ -86,11 +83,7 @@ final class ShellLocks {
         } else if (world.planted != ShellBug.NONE || !world.hasTrouble) {
             disturbance = Disturbance.NONE;
         } else {
-            var any = world.pick(List.of(Disturbance.values()));
-            // Without lease records, claims expire by the wall clock.
-            disturbance = any == Disturbance.UPGRADE && world.clocks.faults != ShellClocks.Faults.NONE
-                    ? Disturbance.WIPES
-                    : any;
+            disturbance = world.pick(List.of(Disturbance.values()));
         }
     }
 
@@ -109,11 +102,6 @@ final class ShellLocks {
 
     void begin() {
         world.trace("the lock's disturbance: %s", disturbance);
-        long finalizedNanos = world.random.nextLong(6_000 * MILLI);
-        for (NodeId node : world.ids()) {
-            upgradeNanos.put(
-                    node, disturbance == Disturbance.UPGRADE ? finalizedNanos + world.random.nextLong(500 * MILLI) : 0);
-        }
         if (disturbance == Disturbance.WIPES) {
             world.repeat(() -> world.random.nextLong(600 * MILLI), () -> !world.isQuiet(), () -> atAnyNode(this::wipe));
         }
@@ -137,6 +125,11 @@ final class ShellLocks {
         if (isRestore) {
             run(process, backup);
             return;
+        }
+        if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
+            var removal = TransactionRequest.newBuilder().setTable(keys.lease().table());
+            removal.addThenOperationsBuilder().getDeleteBuilder().setKey(keys.lease().key());
+            run(process, removal.build());
         }
         run(process, flush.build()).thenAccept(flushed -> {
             var restore = flush.clone();
@@ -172,7 +165,7 @@ final class ShellLocks {
     }
 
     private Leases leasesAt(ShellProcess process) {
-        return new Leases(request -> run(process, request), new Node(process).hasLeaseRecords());
+        return new Leases(request -> run(process, request));
     }
 
     /**
@@ -459,11 +452,6 @@ final class ShellLocks {
         @Override
         public String newOwner() {
             return "o" + ++names;
-        }
-
-        @Override
-        public boolean hasLeaseRecords() {
-            return world.planted != ShellBug.LOCK_ENDS_WITH_ITS_KEY && world.now() >= upgradeNanos.get(process.id);
         }
 
         @Override

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.RequestRows;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Operation;
@@ -34,7 +35,8 @@ final class ShellRetries {
 
     private final class Request {
         private final List<String> keys;
-        private final byte[] operation;
+        private final String id = name + requests.size();
+        private final TransactionRequest.Builder transaction = TransactionRequest.newBuilder();
         private final SlotRange slots;
         private Outcome reply;
 
@@ -43,19 +45,21 @@ final class ShellRetries {
             var all = Stream.concat(keys.stream(), Stream.of(gateOf(keys.get(0))))
                     .map(ByteString::copyFromUtf8)
                     .toList();
-            var transaction = TransactionRequest.newBuilder();
             all.forEach(key -> transaction
                     .addThenOperationsBuilder()
                     .getIncrementBuilder()
                     .setKey(key)
                     .setAmount(1));
-            var hash = Hashing.murmur3_128().hashUnencodedChars(name + requests.size());
-            var id = RequestId.newBuilder()
-                    .setHash(ByteString.copyFrom(hash.asBytes()))
-                    .setAlternates(world.planted != ShellBug.REQUEST_IDS_FOLLOW_WALL_CLOCK);
             slots = KeySlots.of(all);
-            operation = Operations.encode(
-                    Operation.newBuilder().setTransaction(transaction).setRequestId(id), null);
+        }
+
+        byte[] operation() {
+            String window = world.planted == ShellBug.REQUEST_IDS_FOLLOW_WALL_CLOCK
+                    ? "@" + world.clocks.commonErrorMillis() / RequestRows.WINDOW_MILLIS
+                    : "";
+            var hash = ByteString.copyFrom(Hashing.murmur3_128().hashUnencodedChars(id + window).asBytes());
+            return Operations.encode(
+                    Operation.newBuilder().setTransaction(transaction).setRequestId(RequestId.newBuilder().setHash(hash)), null);
         }
     }
 
@@ -100,7 +104,7 @@ final class ShellRetries {
     }
 
     private void send(Request request) {
-        send(request.keys.get(0), request.slots, request.operation, reply -> onReply(request, reply));
+        send(request.keys.get(0), request.slots, request.operation(), reply -> onReply(request, reply));
     }
 
     private void send(String firstKey, SlotRange slots, byte[] operation, Consumer<WriteReply> onReply) {

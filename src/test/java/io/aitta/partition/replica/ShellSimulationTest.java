@@ -165,8 +165,7 @@ class ShellSimulationTest {
             var process = node.process().orElseThrow();
             var key = ByteString.copyFromUtf8("k");
             var id = RequestId.newBuilder()
-                    .setHash(ByteString.copyFrom(new byte[16]))
-                    .setAlternates(true);
+                    .setHash(ByteString.copyFrom(new byte[16]));
             byte[] delete = Operations.with(
                     Operations.delete(key, null), Operation.newBuilder().setRequestId(id));
             process.write(

@@ -53,12 +53,8 @@ class PeerFixturesTest {
     private static final HexFormat HEX = HexFormat.of();
     private static final CBORMapper CBOR = new CBORMapper();
 
-    /** The property of Recover that release 0.6.0 sends but does not read. It decodes a missing one as null. */
-    private static final String UNREAD = "survivors";
-
-    /** The fields and messages that release 0.6.0 neither writes nor reads. Their numbers are reserved. */
-    private static final List<String> RESERVED =
-            List.of(".Script.no_cluster ", ".RowAt", ".CrossSlotRequestsEntry", ".HotSlot.key ");
+    /** The fields and messages that release 0.7.0 neither writes nor reads. Their numbers are reserved. */
+    private static final List<String> RESERVED = List.of(".PrimaryUsage.HotSlot");
 
     private static ActorTestKit kit;
     private static Serialization pekko;
@@ -112,7 +108,6 @@ class PeerFixturesTest {
     /** More properties are allowed, because an older release ignores them. */
     private static void hasAllOf(JsonNode old, JsonNode now, String path) {
         if (old.isObject()) {
-            ((ObjectNode) old).remove(UNREAD);
             old.fieldNames().forEachRemaining(name -> hasAllOf(old.get(name), now.path(name), path + "." + name));
         } else if (old.isArray()) {
             for (int i = 0; i < old.size(); i++) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.client.AittaException;
+import io.aitta.common.Release;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
@@ -47,7 +48,7 @@ final class SimulatedTarget implements RestoreTarget, LoadTarget {
     /** The number of keys that were sent. */
     long writes;
 
-    int clusterVersion = 6;
+    int clusterVersion = Release.CURRENT.minVersion();
 
     /** Is called before and after a request begins, fills or finishes a load. It may throw. */
     Consumer<Object> step = request -> {};

@@ -107,12 +107,11 @@ class ExportFileTest {
 
     @Test
     void theFilesOfEarlierReleasesAndOtherProgramsAreImported() throws IOException {
-        byte[] plain = exported(RowFormat.PLAIN_CSV, "a");
-        assertThat(plain)
-                .asString(UTF_8)
-                .isEqualTo(
-                        "key,key_encoding,value,encoding,remaining_millis,type,offset\n\"a\",\"utf-8\",\"\",\"utf-8\",\"\",\"string\",\"0\"\n");
-        assertThat(imports(RowFormat.CSV, plain)).isTrue();
+        String plain = """
+                key,key_encoding,value,encoding,remaining_millis,type,offset
+                "a","utf-8","","utf-8","","string","0"
+                """;
+        assertThat(imports(RowFormat.CSV, plain.getBytes(UTF_8))).isTrue();
         String foreign = "{\"key\":\"a\",\"value\":\"\",\"export_row\":[]}";
         assertThat(imports(RowFormat.JSONL, foreign.getBytes(UTF_8))).isTrue();
     }

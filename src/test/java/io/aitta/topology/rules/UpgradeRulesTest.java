@@ -39,12 +39,12 @@ class UpgradeRulesTest {
     @Test
     void aNewClusterGetsTheHighestVersionThatAllItsNodesSupport() {
         var nodes = List.of(
-                start("n1", new Release("a", 1, 8)).node(),
-                start("n2", new Release("b", 2, 6)).node());
+                start("n1", new Release("a", 1, 9)).node(),
+                start("n2", new Release("b", 2, 7)).node());
         var bootstrap =
                 new BootstrapCluster("c", nodes, List.of(id("n1")), 1, CreateTableRequest.getDefaultInstance(), 1);
         var first = (Decision.Changed) TopologyState.decide(Topology.EMPTY, bootstrap);
-        assertThat(first.next().clusterVersion()).isEqualTo(6);
+        assertThat(first.next().clusterVersion()).isEqualTo(7);
     }
 
     @Test

@@ -63,11 +63,7 @@ class UserRulesTest {
     }
 
     @Test
-    void theRoleMonitorWaitsForClusterVersion7AndIsForWholeTables() {
-        topology = topology.toBuilder().setClusterVersion(6).build();
-        assertThat(decide(create("app", "a").addGrants("monitor"))).startsWith("UPGRADE_NOT_FINALIZED");
-
-        topology = topology.toBuilder().setClusterVersion(7).build();
+    void theRoleMonitorIsForWholeTables() {
         assertThat(decide(create("app", "a").addGrants("monitor:t/cart:"))).startsWith("BAD_USER");
         decide(create("app", "a").addGrants("monitor:t"));
         assertThat(app().getGrantsList()).contains("monitor:t");

@@ -11,6 +11,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.legacy.LegacyTopology;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -122,12 +123,11 @@ class VersionFloorsTest {
 
     @Test
     void aDropThatAnOlderOrchestratorHasNotRecordedRepeatsNoVersions() {
-        topology = topology.toBuilder().setClusterVersion(6).build();
-        int before = create("t");
-        topology = topology.toBuilder().drop("t").build();
-        assertThat(create("t")).isGreaterThan(before);
+        var stored = topology.toBuilder().setClusterVersion(6).build();
 
-        topology = topology.toBuilder().setClusterVersion(7).build();
+        topology = LegacyTopology.convert(stored, stored.toBuilder()).build();
+
+        assertThat(topology.storedClusterVersion()).isGreaterThan(6);
         assertThat(create("dropped-after-60-loads")).isGreaterThan(240);
     }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param relaxed continue with a newer snapshot if the snapshot of the previous page is closed
  * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
  *     of the previous page, tag and {@code keysOnly} are ignored, and the snapshot may lack slots of the selection
- * @param keep when the replica keeps its snapshot for the next page. A node of release 0.6.0 always does, and names it
+ * @param keep when the replica keeps its snapshot for the next page
  */
 public record ScanQuery(
         Selection selection,

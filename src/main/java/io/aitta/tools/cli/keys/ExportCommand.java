@@ -172,9 +172,7 @@ final class ExportCommand extends CliCommand {
         try {
             requireNoIndexes(settings().table());
             warnOfOtherDatabases();
-            int version = TransferMixin.topologyOf(this).getClusterVersion();
-            boolean isPlain = format == RowFormat.CSV && !Feature.NUMBERED_CSV.isEnabledAt(version);
-            file = open(isPlain ? RowFormat.PLAIN_CSV : format, resume);
+            file = open(format, resume);
             return file == null ? nothingToResume() : run(file);
         } finally {
             if (file != null) {

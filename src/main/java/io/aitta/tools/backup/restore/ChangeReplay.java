@@ -2,6 +2,7 @@ package io.aitta.tools.backup.restore;
 
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Exceptions;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.Chunks;
@@ -13,6 +14,8 @@ import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupFile;
 import io.aitta.tools.backup.BackupStorage;
 import io.aitta.tools.backup.Manifest.Segment;
+import io.aitta.tools.transfer.scratch.ScratchDirectory;
+import io.aitta.tools.transfer.scratch.ScratchRows;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -47,7 +50,7 @@ final class ChangeReplay {
          * @param mayLackKey whether the changed key may be missing from the rows so far. If false, a missing key means
          *     that the backup is corrupt
          */
-        void accept(Origin source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
+        void accept(Origin source, Event change, boolean mayLackKey) throws IOException;
     }
 
     /**
@@ -76,18 +79,18 @@ final class ChangeReplay {
         }
     }
 
+    /** The rows of changed keys that one replay keeps on the heap. */
+    private static final long MEMORY_BYTES = 1 << 20;
+
     private final BackupStorage storage;
-    private final Path temporary;
     private final SlotRange slots;
     private final Optional<BackupFile> file;
     private final Optional<StagedChanges> logged;
     private final long untilIndex;
     private final LongConsumer progress;
     private final ChangedKeys changed;
-    private final Closer resources = Closer.create();
-
-    /** The temporary database; null until it is needed. */
-    private @Nullable ReplayedRows database;
+    private final ScratchRows scratch;
+    private final ReplayedRows replayed;
 
     /**
      * @param temporary the directory in which the database is created
@@ -95,7 +98,8 @@ final class ChangeReplay {
      */
     ChangeReplay(BackupStorage storage, Path temporary, Part part, LongConsumer progress) {
         this.storage = storage;
-        this.temporary = temporary;
+        this.scratch = new ScratchRows(temporary, MEMORY_BYTES);
+        this.replayed = new ReplayedRows(scratch);
         this.slots = part.slots();
         this.file = part.full();
         this.logged = part.logged();
@@ -106,21 +110,19 @@ final class ChangeReplay {
 
     /** @throws BackupException if the temporary database fails */
     void run(Rows rows) throws IOException {
-        try (resources) {
+        try (scratch) {
             findChangedKeys();
             if (!changed.isEmpty()) {
                 // An unusable directory must fail the restore before the first row is written.
-                database();
+                scratch.flush();
             }
             if (file.isPresent()) {
                 readFullBackup(file.get(), rows);
             }
             forEachChange(this::isWanted, progress, this::apply);
-            if (database != null) {
-                database.forEach(rows);
-            }
-        } catch (RocksDBException e) {
-            throw ScratchDirectory.unusable(e.getMessage(), e);
+            replayed.forEach(rows);
+        } catch (ScratchDirectory.Unusable e) {
+            throw new BackupException(Exceptions.messageOf(e), e);
         }
     }
 
@@ -131,31 +133,26 @@ final class ChangeReplay {
      * @throws BackupException if the temporary database fails
      */
     void writeChangedKeys(RowEncoder encoder, RowSink sink) throws IOException {
-        try (resources) {
+        try (scratch) {
             findChangedKeys();
             if (changed.isEmpty()) {
                 return;
             }
-            var rows = database();
             if (file.isPresent()) {
                 readChangedKeys(file.get());
             }
             forEachChange(this::isWanted, progress, this::apply);
-            rows.writeTo(encoder, sink);
-        } catch (RocksDBException e) {
-            throw ScratchDirectory.unusable(e.getMessage(), e);
+            replayed.writeTo(encoder, sink);
+        } catch (ScratchDirectory.Unusable e) {
+            throw new BackupException(Exceptions.messageOf(e), e);
         }
     }
 
     private void readChangedKeys(BackupFile full) throws IOException {
         try (var reader = new BucketReader(storage, full, slots.firstBucket(), progress)) {
             BucketReader.Receiver ifChanged = event -> {
-                try {
-                    if (changed.mayContain(event.getKey())) {
-                        apply(reader::corrupt, event, hasSeveralSnapshots(full));
-                    }
-                } catch (RocksDBException e) {
-                    throw ScratchDirectory.unusable(e.getMessage(), e);
+                if (changed.mayContain(event.getKey())) {
+                    apply(reader::corrupt, event, hasSeveralSnapshots(full));
                 }
             };
             for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
@@ -174,7 +171,7 @@ final class ChangeReplay {
      * Also adds the keys of other slots. A resumed restore divides the slots in another way, and must get the same false positives,
      * because a small collection that counts as changed is packed.
      */
-    private void findChangedKeys() throws IOException, RocksDBException {
+    private void findChangedKeys() throws IOException {
         forEachChange(
                 change -> change.getKind() != Event.Kind.KIND_RANGE_DELETED || isWanted(change),
                 bytes -> progress.accept(0),
@@ -183,7 +180,7 @@ final class ChangeReplay {
 
     /** Reads changes in their order. */
     private void forEachChange(Predicate<Event> isWanted, LongConsumer bytesRead, Changes receiver)
-            throws IOException, RocksDBException {
+            throws IOException {
         if (file.isPresent()) {
             BackupFile stored = file.get();
             try (var changes = new SegmentEvents(storage, stored, true, bytesRead)) {
@@ -205,7 +202,7 @@ final class ChangeReplay {
         }
     }
 
-    private void readFullBackup(BackupFile full, Rows rows) throws IOException, RocksDBException {
+    private void readFullBackup(BackupFile full, Rows rows) throws IOException {
         long elementsLeft = 0;
         try (var events = new SegmentEvents(storage, full, false, progress);
                 var collections = new UnchangedCollections(full)) {
@@ -248,38 +245,21 @@ final class ChangeReplay {
                 : slots.contains(KeyHash.slotOf(event.getKey().toByteArray()));
     }
 
-    private ReplayedRows database() throws RocksDBException {
-        if (database == null) {
-            var scratch = ScratchDirectory.create(temporary);
-            resources.register(scratch::close);
-            // The database starts empty, and is deleted when it is closed.
-            var options = new Options()
-                    .setCreateIfMissing(true)
-                    .setAvoidFlushDuringShutdown(true)
-                    .setMaxFileOpeningThreads(1);
-            resources.register(options::close);
-            database = new ReplayedRows(RocksDB.open(options, scratch.database().toString()));
-            resources.register(database::close);
-        }
-        return database;
-    }
-
-    private void apply(BackupFile stored, EventReader source, Event event) throws IOException, RocksDBException {
+    private void apply(BackupFile stored, EventReader source, Event event) throws IOException {
         apply(source::corrupt, event, hasSeveralSnapshots(stored));
     }
 
-    private void apply(Origin source, Event event, boolean mayLackKey) throws IOException, RocksDBException {
-        var rows = database();
+    private void apply(Origin source, Event event, boolean mayLackKey) throws IOException {
         switch (event.getKind()) {
-            case KIND_SET -> rows.set(event);
-            case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
+            case KIND_SET -> replayed.set(event);
+            case KIND_DELETE, KIND_EXPIRED -> replayed.remove(event.getKey());
             case KIND_EXPIRY_CHANGED -> {
-                if (!rows.expire(event) && !mayLackKey) {
+                if (!replayed.expire(event) && !mayLackKey) {
                     throw source.corrupt("changes the time to live of a key that does not exist");
                 }
             }
-            case KIND_FIELDS_CHANGED -> rows.changeFields(event);
-            case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
+            case KIND_FIELDS_CHANGED -> replayed.changeFields(event);
+            case KIND_RANGE_DELETED -> replayed.removeRange(new KeySpan(event.getKey(), event.getTo()));
             case KIND_PATCHED, KIND_LISTED, KIND_END_OF_LISTING, KIND_UNSPECIFIED, UNRECOGNIZED ->
                 throw source.corrupt("holds a change of a kind that this release does not know");
         }
@@ -329,7 +309,7 @@ final class ChangeReplay {
         }
 
         /** Restores a collection or a chunked string, and returns the number of its stored rows. */
-        long restore(Event header, Rows rows) throws IOException, RocksDBException {
+        long restore(Event header, Rows rows) throws IOException {
             elements = 0;
             var key = header.getKey();
             if (ReplayedRows.isOrdinaryString(header)) {

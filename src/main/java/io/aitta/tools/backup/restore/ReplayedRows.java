@@ -10,8 +10,11 @@ import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.tools.transfer.scratch.ScratchRows;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDB;
@@ -25,29 +28,28 @@ import org.rocksdb.WriteOptions;
  * the elements or chunks are stored. So removing such a key need not delete its elements: they just become unreachable.
  * Not thread-safe.
  */
-final class ReplayedRows implements AutoCloseable {
+final class ReplayedRows {
     /** The id that prefixes the database rows of the keys themselves. The ids of collections start above it. */
     private static final long KEYS = 0;
 
     private interface Visitor {
-        void visit(ByteString name, byte[] row) throws RocksDBException, IOException;
+        void visit(ByteString name, byte[] row) throws IOException;
     }
 
-    private final RocksDB database;
-    private final WriteOptions unlogged = new WriteOptions().setDisableWAL(true);
+    private final ScratchRows database;
     private long lastId = KEYS;
 
-    /** @param database an empty database, which {@link #close} closes */
-    ReplayedRows(RocksDB database) {
+    /** @param database must be empty */
+    ReplayedRows(ScratchRows database) {
         this.database = database;
     }
 
-    void set(Event event) throws RocksDBException {
-        database.put(unlogged, row(KEYS, event.getKey()), event.toByteArray());
+    void set(Event event) {
+        database.put(row(KEYS, event.getKey()), event.toByteArray());
     }
 
-    void remove(ByteString key) throws RocksDBException {
-        database.delete(unlogged, row(KEYS, key));
+    void remove(ByteString key) {
+        database.delete(row(KEYS, key));
     }
 
     /**
@@ -55,7 +57,7 @@ final class ReplayedRows implements AutoCloseable {
      *
      * @return false if the key does not exist
      */
-    boolean expire(Event event) throws RocksDBException, IOException {
+    boolean expire(Event event) throws IOException {
         var before = find(event.getKey());
         if (before != null) {
             set(before.toBuilder()
@@ -69,7 +71,7 @@ final class ReplayedRows implements AutoCloseable {
         return before != null;
     }
 
-    void changeFields(Event event) throws RocksDBException, IOException {
+    void changeFields(Event event) throws IOException {
         var before = find(event.getKey());
         long id = before == null || before.getKind() == Event.Kind.KIND_SET ? ++lastId : before.getIndex();
         // The binlog has a large string as a whole when it is set, but later changes to it as chunks. So split the
@@ -78,18 +80,17 @@ final class ReplayedRows implements AutoCloseable {
             var chunks = new HashMap<ByteString, ByteString>();
             Chunks.split(before.getValue(), chunks::put);
             for (var chunk : chunks.entrySet()) {
-                database.put(unlogged, row(id, chunk.getKey()), chunk.getValue().toByteArray());
+                database.put(row(id, chunk.getKey()), chunk.getValue().toByteArray());
             }
         }
         for (var range : event.getDeletedRangesList()) {
-            database.deleteRange(unlogged, row(id, range.getFrom()), row(id, range.getTo()));
+            deleteRange(row(id, range.getFrom()), row(id, range.getTo()));
         }
         for (var field : event.getFieldsList()) {
             if (field.hasValue()) {
-                database.put(
-                        unlogged, row(id, field.getName()), field.getValue().toByteArray());
+                database.put(row(id, field.getName()), field.getValue().toByteArray());
             } else {
-                database.delete(unlogged, row(id, field.getName()));
+                database.delete(row(id, field.getName()));
             }
         }
         set(event.toBuilder()
@@ -100,15 +101,14 @@ final class ReplayedRows implements AutoCloseable {
                 .build());
     }
 
-    void removeRange(KeySpan span) throws RocksDBException {
+    void removeRange(KeySpan span) {
         for (KeySpan part : LeaseKeys.around(span)) {
-            database.deleteRange(
-                    unlogged, row(KEYS, part.from()), row(part.to().isEmpty() ? KEYS + 1 : KEYS, part.to()));
+            deleteRange(row(KEYS, part.from()), row(part.to().isEmpty() ? KEYS + 1 : KEYS, part.to()));
         }
     }
 
     /** Writes the stored rows of all keys, in any order. */
-    void writeTo(RowEncoder encoder, RowSink sink) throws RocksDBException, IOException {
+    void writeTo(RowEncoder encoder, RowSink sink) throws IOException {
         visit(KEYS, (key, row) -> {
             var header = Event.parseFrom(row);
             if (header.getKind() == Event.Kind.KIND_SET) {
@@ -121,7 +121,7 @@ final class ReplayedRows implements AutoCloseable {
         });
     }
 
-    void forEach(ChangeReplay.Rows rows) throws RocksDBException, IOException {
+    void forEach(ChangeReplay.Rows rows) throws IOException {
         visit(KEYS, (key, row) -> {
             var header = Event.parseFrom(row);
             if (header.getKind() != Event.Kind.KIND_SET && isOrdinaryString(header)) {
@@ -153,9 +153,9 @@ final class ReplayedRows implements AutoCloseable {
      * Adds a hash field's expiry time, if it has one, to the field's event. The expiry times of a hash are stored after
      * all its values, but must be restored together with them.
      */
-    private void addExpiryTime(Event.Builder event, long id, ByteString name) throws RocksDBException {
+    private void addExpiryTime(Event.Builder event, long id, ByteString name) {
         var timeRow = HashValue.timeRowOf(name);
-        byte[] time = timeRow.isEmpty() ? null : database.get(row(id, timeRow.get()));
+        byte[] time = timeRow.isEmpty() ? null : database.reader().get(row(id, timeRow.get()));
         if (time != null) {
             event.addFieldsBuilder().setName(timeRow.get()).setValue(ByteString.copyFrom(time));
         }
@@ -170,7 +170,7 @@ final class ReplayedRows implements AutoCloseable {
         return isString(header) && !Chunks.isLargeBitmap(header.getValue());
     }
 
-    private Event assembled(Event header) throws RocksDBException, IOException {
+    private Event assembled(Event header) throws IOException {
         var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
         visit(header.getIndex(), (name, chunk) -> string.add(name, UnsafeByteOperations.unsafeWrap(chunk)));
         return asString(header, string);
@@ -184,30 +184,35 @@ final class ReplayedRows implements AutoCloseable {
                 .build();
     }
 
-    private void visit(long id, Visitor visitor) throws RocksDBException, IOException {
-        try (var end = new Slice(row(id + 1, ByteString.EMPTY));
-                var options = new ReadOptions().setIterateUpperBound(end);
-                var rows = database.newIterator(options)) {
-            for (rows.seek(row(id, ByteString.EMPTY)); rows.isValid(); rows.next()) {
-                visitor.visit(ByteString.copyFrom(rows.key()).substring(Long.BYTES), rows.value());
+    private void visit(long id, Visitor visitor) throws IOException {
+        var failure = new AtomicReference<IOException>();
+        database.reader().visit(row(id, ByteString.EMPTY), row(id + 1, ByteString.EMPTY), false, (key, row) -> {
+            try {
+                visitor.visit(ByteString.copyFrom(key).substring(Long.BYTES), row);
+                return true;
+            } catch (IOException e) {
+                failure.set(e);
+                return false;
             }
-            rows.status();
+        });
+        if (failure.get() != null) {
+            throw failure.get();
+        }
+    }
+
+    private void deleteRange(byte[] from, byte[] to) {
+        if (Arrays.compareUnsigned(from, to) < 0) {
+            database.deleteRange(from, to);
         }
     }
 
     /** The last event of the key; null if the key does not exist. */
-    private @Nullable Event find(ByteString key) throws RocksDBException, IOException {
-        byte[] row = database.get(row(KEYS, key));
+    private @Nullable Event find(ByteString key) throws IOException {
+        byte[] row = database.reader().get(row(KEYS, key));
         return row == null ? null : Event.parseFrom(row);
     }
 
     private static byte[] row(long id, ByteString name) {
         return BigEndian.encode(id, Long.BYTES).concat(name).toByteArray();
-    }
-
-    @Override
-    public void close() {
-        unlogged.close();
-        database.close();
     }
 }

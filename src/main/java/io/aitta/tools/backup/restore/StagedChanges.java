@@ -10,6 +10,7 @@ import io.aitta.proto.v1.Event;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupLog;
 import io.aitta.tools.backup.EventFrames;
+import io.aitta.tools.transfer.scratch.ScratchDirectory.Unusable;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -73,7 +74,7 @@ final class StagedChanges {
             Files.write(file, frame, CREATE, APPEND);
             bytes += frame.length;
         } catch (IOException e) {
-            throw ScratchDirectory.unusable(e.toString(), e);
+            throw new BackupException(Unusable.messageOf(e), e);
         }
         events += changes.size();
     }
@@ -106,7 +107,7 @@ final class StagedChanges {
     private void checkComplete(long read) {
         if (read != events) {
             var lost = new IOException("'" + file + "' has " + read + " changes instead of " + events);
-            throw ScratchDirectory.unusable(lost.getMessage(), lost);
+            throw new BackupException(Unusable.messageOf(lost), lost);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.tools.backup.restore;
 
+import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.Event;
 import io.aitta.tools.backup.BackupException;
 import io.aitta.tools.backup.BackupException.Corrupt;
@@ -17,6 +18,8 @@ import io.aitta.tools.backup.Manifest.Scope;
 import io.aitta.tools.backup.Manifest.TableBackup;
 import io.aitta.tools.backup.TableSwitch;
 import io.aitta.tools.backup.restore.TimeCut.Window;
+import io.aitta.tools.transfer.scratch.ScratchDirectory.Unusable;
+import io.aitta.tools.transfer.scratch.ScratchDirectory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -470,8 +473,10 @@ final class StagedLog implements Closeable {
                 scratch = ScratchDirectory.create(temporary);
                 Files.createDirectory(scratch.database());
             }
+        } catch (Unusable e) {
+            throw new BackupException(Exceptions.messageOf(e), e);
         } catch (IOException e) {
-            throw ScratchDirectory.unusable(e.toString(), e);
+            throw new BackupException(Unusable.messageOf(e), e);
         }
         return scratch.database().resolve("changes-" + files++);
     }

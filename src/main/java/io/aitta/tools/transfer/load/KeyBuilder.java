@@ -7,6 +7,7 @@ import io.aitta.common.Exceptions;
 import io.aitta.kv.DetachedWrites;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.tools.transfer.scratch.ScratchRows;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the rows of one key after the other from their parts, as SET and RESTOREPART would. Not thread-safe. */

@@ -16,6 +16,7 @@ import io.aitta.redis.codec.ElementCodec;
 import io.aitta.redis.commands.DumpCommands;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.tools.transfer.Row;
+import io.aitta.tools.transfer.scratch.ScratchRows;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.tools.transfer.scratch.ScratchRows;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -32,17 +33,19 @@ class ReplayedRowsTest {
     @TempDir
     Path directory;
 
+    private ScratchRows scratch;
     private ReplayedRows rows;
 
     @BeforeEach
-    void begin() throws RocksDBException {
-        RocksDB.loadLibrary();
-        rows = new ReplayedRows(RocksDB.open(directory.toString()));
+    void begin() {
+        // A few rows fit into memory, and the others are in the database.
+        scratch = new ScratchRows(directory, 300);
+        rows = new ReplayedRows(scratch);
     }
 
     @AfterEach
     void end() {
-        rows.close();
+        scratch.close();
     }
 
     @Test

@@ -85,12 +85,12 @@ class RestoreChecksTest extends BackupFixture {
     @Test
     @SuppressWarnings("try")
     void theLeftoversOfAKilledRestoreAreRemovedByTheNextRestore() throws IOException {
-        Path left = Files.createDirectories(temporary.resolve("aitta-restore-123/partition"));
+        Path left = Files.createDirectories(temporary.resolve("aitta-scratch-123/partition"));
         Files.createFile(left.resolveSibling("lock"));
-        Path running = Files.createDirectories(temporary.resolve("aitta-restore-456/partition"));
+        Path running = Files.createDirectories(temporary.resolve("aitta-scratch-456/partition"));
         try (var lock = FileLocks.lock(running.resolveSibling("lock"), own -> new IllegalStateException())) {
             restore();
         }
-        assertThat(temporary.toFile().list()).containsExactly("aitta-restore-456");
+        assertThat(temporary.toFile().list()).containsExactly("aitta-scratch-456");
     }
 }

@@ -1,10 +1,12 @@
-package io.aitta.tools.transfer.load;
+package io.aitta.tools.transfer.scratch;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.platform.config.RocksDbLibrary;
+import io.aitta.tools.transfer.scratch.ScratchDirectory.Unusable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -24,10 +26,10 @@ import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
 /**
- * The rows of the one collection that is being built, which its type reads back. They move from memory into a temporary RocksDB
- * when they become too many. Methods throw {@link UncheckedIOException}. Not thread-safe.
+ * Sorted rows that a command writes and reads back. They move from memory into a temporary RocksDB when they become too many.
+ * Methods throw {@link Unusable}. Not thread-safe.
  */
-final class ScratchRows implements AutoCloseable {
+public final class ScratchRows implements RowLayout.Writer, AutoCloseable {
     /** The heap of a row in a {@link RowBatch}, beside its bytes. */
     private static final int ROW_OVERHEAD = 80;
 
@@ -43,32 +45,50 @@ final class ScratchRows implements AutoCloseable {
     /** Null while all rows are in memory. */
     private @Nullable Database database;
 
-    private record Database(Path directory, RocksDB rows) {}
+    private record Database(ScratchDirectory directory, RocksDB rows) {}
 
-    ScratchRows(Path parent, long maxMemoryBytes) {
+    public ScratchRows(Path parent, long maxMemoryBytes) {
         this.parent = parent;
         this.maxMemoryBytes = maxMemoryBytes;
     }
 
     /** The rows, until the next write. */
-    RowReader reader() {
+    public RowReader reader() {
         return recent.over(flushed);
     }
 
-    void write(RowBatch writes) {
+    public void write(RowBatch writes) {
         writes.deletedRanges().forEach(recent::deleteRange);
         writes.rows().forEach(recent::put);
-        memoryBytes += writes.bytes() + (long) writes.size() * ROW_OVERHEAD;
+        grow(writes.bytes() + (long) writes.size() * ROW_OVERHEAD);
+    }
+
+    @Override
+    public void put(byte[] key, byte[] row) {
+        recent.put(key, row);
+        grow((long) key.length + row.length + ROW_OVERHEAD);
+    }
+
+    @Override
+    public void delete(byte[] key) {
+        put(key, RowBatch.TOMBSTONE);
+    }
+
+    @Override
+    public void deleteRange(byte[] from, byte[] to) {
+        recent.deleteRange(from, to);
+        grow((long) from.length + to.length + ROW_OVERHEAD);
+    }
+
+    private void grow(long bytes) {
+        memoryBytes += bytes;
         if (memoryBytes > maxMemoryBytes) {
-            try {
-                flush();
-            } catch (RocksDBException | IOException failure) {
-                throw failed(failure);
-            }
+            flush();
         }
     }
 
-    private void flush() throws RocksDBException, IOException {
+    /** Moves all rows into the database, which it creates if necessary. */
+    public void flush() {
         if (database == null) {
             database = open();
         }
@@ -85,27 +105,32 @@ final class ScratchRows implements AutoCloseable {
                 }
             }
             database.rows.write(options.setDisableWAL(true), batch);
+        } catch (RocksDBException failure) {
+            throw new Unusable(failure);
         }
         recent = new RowBatch();
         memoryBytes = 0;
     }
 
-    private Database open() throws RocksDBException, IOException {
-        RocksDbLibrary.load(parent);
-        Path directory = Files.createTempDirectory(parent, "aitta-collection-");
+    private Database open() {
+        var directory = ScratchDirectory.create(parent);
         try (var options = new Options();
                 var filter = new BloomFilter(BLOOM_BITS)) {
-            // Partitioned indexes and filters stay within the block cache, whatever the size of the collection.
+            // Partitioned indexes and filters stay within the block cache, however many rows there are.
             var format = new BlockBasedTableConfig()
                     .setFilterPolicy(filter)
                     .setIndexType(IndexType.kTwoLevelIndexSearch)
                     .setPartitionFilters(true);
             options.setCreateIfMissing(true)
                     .setAvoidFlushDuringShutdown(true)
+                    .setMaxFileOpeningThreads(1)
                     .setWriteBufferSize(WRITE_BUFFER_BYTES)
                     .setCompressionType(CompressionType.LZ4_COMPRESSION)
                     .setTableFormatConfig(format);
-            return new Database(directory, RocksDB.open(options, directory.toString()));
+            return new Database(directory, RocksDB.open(options, directory.database().toString()));
+        } catch (RocksDBException failure) {
+            delete(directory);
+            throw new Unusable(failure);
         }
     }
 
@@ -120,19 +145,16 @@ final class ScratchRows implements AutoCloseable {
         database = null;
         if (open != null) {
             open.rows.close();
-            try {
-                MoreFiles.deleteRecursively(open.directory, RecursiveDeleteOption.ALLOW_INSECURE);
-            } catch (IOException failure) {
-                throw failed(failure);
-            }
+            delete(open.directory);
         }
     }
 
-    private UncheckedIOException failed(Exception cause) {
-        return new UncheckedIOException(new IOException(
-                "a large collection cannot be built in " + parent + ": " + cause
-                        + ". Choose another directory with --temp-dir",
-                cause));
+    private static void delete(ScratchDirectory directory) {
+        try {
+            directory.close();
+        } catch (IOException failure) {
+            throw new Unusable(failure);
+        }
     }
 
     private final class Flushed implements RowReader {
@@ -141,7 +163,7 @@ final class ScratchRows implements AutoCloseable {
             try {
                 return database == null ? null : database.rows.get(key);
             } catch (RocksDBException failure) {
-                throw failed(failure);
+                throw new Unusable(failure);
             }
         }
 
@@ -165,7 +187,7 @@ final class ScratchRows implements AutoCloseable {
                 rows.status();
                 return false;
             } catch (RocksDBException failure) {
-                throw failed(failure);
+                throw new Unusable(failure);
             }
         }
 

@@ -1,4 +1,4 @@
-package io.aitta.tools.backup.restore;
+package io.aitta.tools.transfer.scratch;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
@@ -6,29 +6,40 @@ import io.aitta.platform.config.Directories;
 import io.aitta.platform.config.FileLocks;
 import io.aitta.platform.config.ResourceUnavailableException;
 import io.aitta.platform.config.RocksDbLibrary;
-import io.aitta.tools.backup.BackupException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The directory for a restore's temporary database. It is locked while it is in use, so that a later restore can
- * recognize and remove the directories of restores that were killed.
+ * The directory for a command's temporary database. It is locked while it is in use, so that a later command can
+ * recognize and remove the directories of commands that were killed.
  */
-final class ScratchDirectory implements AutoCloseable {
+public final class ScratchDirectory implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ScratchDirectory.class);
-    private static final String PREFIX = "aitta-restore-";
+    private static final String PREFIX = "aitta-scratch-";
     private static final String LOCK = "lock";
     private static final String DATABASE = "partition";
 
     private final Path directory;
     private final FileChannel lock;
+
+    /** A temporary directory cannot be used, or its files cannot be read or written. */
+    public static final class Unusable extends UncheckedIOException {
+        private static final long serialVersionUID = 1L;
+
+        Unusable(Exception cause) {
+            super(messageOf(cause), new IOException(messageOf(cause), cause));
+        }
+
+        public static String messageOf(Exception cause) {
+            return "a temporary database has failed: " + cause + ". Choose another temporary directory with --temp-dir";
+        }
+    }
 
     private static final class InUse extends RuntimeException {
         private static final long serialVersionUID = 1L;
@@ -42,28 +53,21 @@ final class ScratchDirectory implements AutoCloseable {
     /**
      * Creates an empty directory, and loads RocksDB.
      *
-     * @throws BackupException if the temporary directory cannot be used
+     * @throws Unusable if the temporary directory cannot be used
      */
-    static synchronized ScratchDirectory create(Path parent) {
+    public static synchronized ScratchDirectory create(Path parent) {
         try {
             RocksDbLibrary.load(parent);
             var scratch = new ScratchDirectory(Files.createTempDirectory(parent, PREFIX));
             scratch.removeAbandonedSiblings();
             return scratch;
         } catch (IOException | ResourceUnavailableException e) {
-            throw unusable(e instanceof ResourceUnavailableException ? e.getMessage() : e.toString(), e);
+            throw new Unusable(e);
         }
     }
 
-    static BackupException unusable(@Nullable String why, Exception cause) {
-        return new BackupException(
-                "replaying the changes needs a temporary database, which failed: " + why
-                        + ". Choose another temporary directory with --temp-dir",
-                cause);
-    }
-
     /** The directory for the database. It does not exist at first. */
-    Path database() {
+    public Path database() {
         return directory.resolve(DATABASE);
     }
 
@@ -73,7 +77,7 @@ final class ScratchDirectory implements AutoCloseable {
                 removeIfAbandoned(sibling);
             }
         } catch (IOException e) {
-            LOG.warn("The temporary files of earlier restores cannot be removed: {}", e.toString());
+            LOG.warn("The temporary files of earlier commands cannot be removed: {}", e.toString());
         }
     }
 
@@ -85,8 +89,8 @@ final class ScratchDirectory implements AutoCloseable {
                     && Files.exists(sibling.resolve(DATABASE))) {
                 new ScratchDirectory(sibling).close();
             }
-        } catch (InUse | NoSuchFileException ofARunningRestore) {
-            LOG.debug("{} belongs to another restore", sibling);
+        } catch (InUse | NoSuchFileException ofARunningCommand) {
+            LOG.debug("{} belongs to another command", sibling);
         }
     }
 

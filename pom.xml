@@ -47,11 +47,10 @@
 
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
-    <!-- The BOM of 1.7.1, its pekko-persistence-typed and other modules could not be resolved. -->
+    <!-- The test kits of 1.7.1, 2.0.0 and 2.1.0 could not be resolved. -->
     <pekko.version>1.7.0</pekko.version>
-    <!-- 1.4 fixes published advisories, but its BOM and its spray-json module, which Pekko Management needs, could not be resolved. -->
+    <!-- Its BOM could not be resolved, nor could the spray-json module of any later release, which Pekko Management needs. -->
     <pekko.http.version>1.4.2</pekko.http.version>
-    <pekko.http.bom.version>1.3.0</pekko.http.bom.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
     <pekko.management.version>1.2.1</pekko.management.version>
@@ -63,7 +62,6 @@
     <postgresql.version>42.7.15</postgresql.version>
     <rocksdb.version>11.14.0</rocksdb.version>
     <luajava.version>4.0.2</luajava.version>
-    <jffi.version>1.4.7</jffi.version>
     <lucene.version>10.6.1</lucene.version>
     <jackson.version>2.23.1</jackson.version>
     <aws.version>2.61.10</aws.version>
@@ -88,7 +86,7 @@
     <ycsb.version>0.17.0</ycsb.version>
     <jedis.version>8.0.2</jedis.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
-    <jetcd.version>0.8.7</jetcd.version>
+    <jetcd.version>0.8.8</jetcd.version>
   </properties>
 
   <dependencyManagement>
@@ -97,13 +95,6 @@
         <groupId>org.apache.pekko</groupId>
         <artifactId>pekko-bom_${scala.binary.version}</artifactId>
         <version>${pekko.version}</version>
-        <type>pom</type>
-        <scope>import</scope>
-      </dependency>
-      <dependency>
-        <groupId>org.apache.pekko</groupId>
-        <artifactId>pekko-http-bom_${scala.binary.version}</artifactId>
-        <version>${pekko.http.bom.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -143,8 +134,6 @@
         <scope>import</scope>
       </dependency>
       <!-- Several libraries pull older releases of these. -->
-      <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version></dependency>
-      <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version><classifier>native</classifier></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-analysis</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-commons</artifactId><version>${asm.version}</version></dependency>
@@ -152,6 +141,7 @@
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-util</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-core_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
+      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-spray-json_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-parsing_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>org.scala-lang</groupId><artifactId>scala-library</artifactId><version>${scala.version}</version></dependency>
       <dependency><groupId>org.scala-lang</groupId><artifactId>scala-reflect</artifactId><version>${scala.version}</version></dependency>
@@ -178,11 +168,6 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-api</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-core</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-analysis</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-commons</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-tree</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-util</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-annotations</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-cbor</artifactId></dependency>
@@ -194,6 +179,11 @@
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-typed_${scala.binary.version}</artifactId></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-stream_${scala.binary.version}</artifactId></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-typed_${scala.binary.version}</artifactId></dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId><artifactId>pekko-distributed-data_${scala.binary.version}</artifactId>
+      <!-- Only durable keys use LMDB, and a node has none. -->
+      <exclusions><exclusion><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId></exclusion></exclusions>
+    </dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-sharding_${scala.binary.version}</artifactId></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence_${scala.binary.version}</artifactId></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-query_${scala.binary.version}</artifactId></dependency>
@@ -233,10 +223,8 @@
     <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>${h2.version}</version></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>${postgresql.version}</version></dependency>
     <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>${rocksdb.version}</version></dependency>
-    <!-- Lua 5.1 for scripts: only LuaJava's native libraries, which are called through jffi. -->
+    <!-- Lua 5.1 for scripts: only LuaJava's native libraries. -->
     <dependency><groupId>party.iroiro.luajava</groupId><artifactId>lua51-platform</artifactId><version>${luajava.version}</version><classifier>natives-desktop</classifier><scope>runtime</scope></dependency>
-    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId></dependency>
-    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><classifier>native</classifier><scope>runtime</scope></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>${picocli.version}</version></dependency>
     <dependency><groupId>org.jline</groupId><artifactId>jline</artifactId><version>${jline.version}</version></dependency>
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>${hdrhistogram.version}</version></dependency>
@@ -685,7 +673,13 @@
                 <!-- Nodes in JVMs of their own. The goal 'verify' above reports their failures too. -->
                 <id>forked</id>
                 <goals><goal>integration-test</goal></goals>
-                <configuration><groups>forked</groups></configuration>
+                <configuration><groups>forked &amp; !shared</groups></configuration>
+              </execution>
+              <execution>
+                <!-- These tests share a forked cluster, which would take CPU time from all later tests of their JVM. -->
+                <id>shared</id>
+                <goals><goal>integration-test</goal></goals>
+                <configuration><groups>forked &amp; shared</groups><reportNameSuffix>shared</reportNameSuffix></configuration>
               </execution>
             </executions>
           </plugin>

@@ -8,7 +8,6 @@
 <#-- For each groupId whose libraries offer several licenses, the one that Aitta uses. -->
 <#assign choices = {
     "ch.qos.logback": "EPL-2.0",
-    "com.github.jnr": "Apache-2.0",
     "com.h2database": "MPL-2.0",
     "org.hdrhistogram": "BSD-2-Clause",
     "org.rocksdb": "Apache-2.0"

@@ -46,8 +46,6 @@
   <logger name="org.apache.pekko.grpc" level="OFF"/>
   <!-- It warns twice a second while a node starts, and as often while another one is away. -->
   <logger name="org.apache.pekko.cluster.sharding.ShardRegion" level="ERROR"/>
-  <!-- See fail-mixed-versions in application.conf. An operator can do nothing about it. -->
-  <logger name="org.apache.pekko.util.ManifestInfo" level="ERROR"/>
   <!-- A pool of connections says at INFO that it was opened. -->
   <logger name="com.zaxxer.hikari" level="WARN"/>
   <logger name="slick" level="WARN"/>

@@ -8,8 +8,6 @@
     </encoder>
   </appender>
   <logger name="org.apache.pekko.cluster.sharding" level="WARN"/>
-  <!-- See fail-mixed-versions in application.conf. -->
-  <logger name="org.apache.pekko.util.ManifestInfo" level="ERROR"/>
   <root level="INFO">
     <appender-ref ref="STDOUT"/>
   </root>

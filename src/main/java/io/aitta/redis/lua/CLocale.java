@@ -1,6 +1,8 @@
 package io.aitta.redis.lua;
 
-import com.kenai.jffi.Library;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Switches one thread to the C locale. Lua formats, parses and compares with the C library, and the JVM sets that
@@ -10,22 +12,23 @@ final class CLocale {
     /** The mask of POSIX's six locale categories, which are the lowest six bits in glibc, musl and macOS. */
     private static final int ALL_CATEGORIES = 0x3f;
 
-    /** The address of the C function {@code uselocale}; 0 on Windows, which has no such function. */
-    private static final long USELOCALE = Library.getDefault().getSymbolAddress("uselocale");
+    /** Null on Windows, which has no such function. */
+    private static final @Nullable MemorySegment USELOCALE =
+            Native.libc("uselocale").orElse(null);
 
-    private static final long LOCALE = USELOCALE == 0 ? 0 : create();
+    private static final long LOCALE = USELOCALE == null ? 0 : create();
 
     private CLocale() {}
 
     private static long create() {
-        long name = LuaApi.MEMORY.allocateMemory(2, true);
-        LuaApi.MEMORY.putByte(name, (byte) 'C');
-        long locale = LuaApi.invoke(Library.getDefault().getSymbolAddress("newlocale"), ALL_CATEGORIES, name, 0, 0);
-        LuaApi.MEMORY.freeMemory(name);
-        if (locale == 0) {
-            throw new IllegalStateException("the C locale cannot be created");
+        try (var arena = Arena.ofConfined()) {
+            long name = arena.allocateFrom("C").address();
+            long locale = Native.call(Native.libc("newlocale").orElseThrow(), ALL_CATEGORIES, name, 0, 0);
+            if (locale == 0) {
+                throw new IllegalStateException("the C locale cannot be created");
+            }
+            return locale;
         }
-        return locale;
     }
 
     /** Switches the current thread to the C locale, and returns its previous locale for {@link #restore}. */
@@ -38,6 +41,6 @@ final class CLocale {
     }
 
     private static long use(long locale) {
-        return USELOCALE == 0 ? 0 : LuaApi.invoke(USELOCALE, locale, 0, 0, 0);
+        return USELOCALE == null ? 0 : Native.call(USELOCALE, locale, 0, 0, 0);
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.redis.lua;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
@@ -86,7 +87,7 @@ public final class Limits {
     }
 
     private final long state;
-    private final long defaultAllocator;
+    private final MemorySegment defaultAllocator;
     private final long limitedAllocator;
     private final NativeScope scope;
 
@@ -127,8 +128,8 @@ public final class Limits {
 
     Limits(long state, NativeScope scope) {
         this.state = state;
-        defaultAllocator = LuaApi.lua_getallocf.call(state);
-        limitedAllocator = scope.callback(call -> reallocate(call.getLong(1), call.getLong(2), call.getLong(3)));
+        defaultAllocator = MemorySegment.ofAddress(LuaApi.lua_getallocf.call(state));
+        limitedAllocator = scope.register(this::reallocate, this);
         this.scope = scope;
     }
 
@@ -267,14 +268,14 @@ public final class Limits {
     }
 
     void enterLua() {
-        LuaApi.lua_setallocf.call(state, limitedAllocator);
+        LuaApi.lua_setallocf.call(state, Callbacks.ALLOCATOR, limitedAllocator);
         usedBytes = usedBytes();
         // Java code may have grown a table or a stack since the last memory check.
         mayHold(usedBytes, 0);
     }
 
     void enterJava() {
-        LuaApi.lua_setallocf.call(state, defaultAllocator);
+        LuaApi.lua_setallocf.call(state, defaultAllocator.address());
     }
 
     long usedBytes() {
@@ -351,7 +352,7 @@ public final class Limits {
             return 0;
         }
         usedBytes += newSize - oldSize;
-        return LuaApi.invoke(defaultAllocator, 0, block, oldSize, newSize);
+        return Native.call(defaultAllocator, 0, block, oldSize, newSize);
     }
 
     private Exceeded outOfMemory() {

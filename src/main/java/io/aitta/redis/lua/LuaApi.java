@@ -1,14 +1,10 @@
 package io.aitta.redis.lua;
 
-import com.kenai.jffi.CallContext;
-import com.kenai.jffi.CallingConvention;
-import com.kenai.jffi.Invoker;
-import com.kenai.jffi.MemoryIO;
-import com.kenai.jffi.Type;
+import java.lang.foreign.MemorySegment;
 
 /**
- * The functions of Lua's C API that are used, under their C names (Lua 5.1 Reference Manual, 3.7). On 64-bit platforms
- * pointers and integers travel in the same registers, so all are {@code long}: cast a result that is a C {@code int}.
+ * The functions of Lua's C API that are used, under their C names (Lua 5.1 Reference Manual, 3.7). Cast a result that is a C
+ * {@code int}: see {@link Native}.
  */
 enum LuaApi {
     luaL_newstate,
@@ -44,6 +40,7 @@ enum LuaApi {
     lua_tolstring,
     lua_tonumber,
     lua_tothread,
+    lua_touserdata,
     lua_type,
     luaopen_base,
     luaopen_debug,
@@ -51,24 +48,10 @@ enum LuaApi {
     luaopen_string,
     luaopen_table;
 
-    static final MemoryIO MEMORY = MemoryIO.getInstance();
+    @SuppressWarnings("ImmutableEnumChecker") // A symbol is only an address.
+    private final MemorySegment function = LuaLibrary.get().findOrThrow(name());
 
-    private static final Invoker INVOKER = Invoker.getInstance();
-
-    /**
-     * A signature with four integer parameters. It fits all functions with up to four, since a C function ignores extra
-     * arguments.
-     */
-    static final CallContext INTEGERS = signature(Type.SINT64, Type.SINT64, Type.SINT64, Type.SINT64, Type.SINT64);
-
-    private static final CallContext TAKES_NUMBER = signature(Type.SINT64, Type.SINT64, Type.DOUBLE);
-    private static final CallContext RETURNS_NUMBER = signature(Type.DOUBLE, Type.SINT64, Type.SINT64);
-
-    final long address = LuaLibrary.get().getSymbolAddress(name());
-
-    private static CallContext signature(Type result, Type... parameters) {
-        return CallContext.getCallContext(result, parameters, CallingConvention.DEFAULT, false);
-    }
+    final long address = function.address();
 
     long call(long state) {
         return call(state, 0, 0, 0);
@@ -83,18 +66,14 @@ enum LuaApi {
     }
 
     long call(long state, long a, long b, long c) {
-        return invoke(address, state, a, b, c);
-    }
-
-    static long invoke(long function, long a, long b, long c, long d) {
-        return INVOKER.invokeN4(INTEGERS, function, a, b, c, d);
+        return Native.call(function, state, a, b, c);
     }
 
     static void pushNumber(long state, double number) {
-        INVOKER.invokeN2(TAKES_NUMBER, lua_pushnumber.address, state, Double.doubleToRawLongBits(number));
+        Native.callWithNumber(lua_pushnumber.function, state, number);
     }
 
     static double toNumber(long state, int index) {
-        return Double.longBitsToDouble(INVOKER.invokeN2(RETURNS_NUMBER, lua_tonumber.address, state, index));
+        return Native.callForNumber(lua_tonumber.function, state, index);
     }
 }

@@ -1,14 +1,13 @@
 package io.aitta.redis.lua;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import com.kenai.jffi.Library;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.SymbolLookup;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.text.DecimalFormatSymbols;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -17,16 +16,13 @@ import org.jspecify.annotations.Nullable;
  * after loading, so a node that is killed leaves nothing behind.
  */
 public final class LuaLibrary {
-    /** The system property that tells jffi where to unpack its own native library. */
-    private static final String JFFI_DIRECTORY = "jffi.extract.dir";
-
     private static final Path TEMPORARY = Path.of(System.getProperty("java.io.tmpdir"));
 
     @GuardedBy("LuaLibrary.class")
     private static Path fallback = TEMPORARY;
 
     @GuardedBy("LuaLibrary.class")
-    private static @Nullable Library library;
+    private static @Nullable SymbolLookup library;
 
     private LuaLibrary() {}
 
@@ -36,12 +32,12 @@ public final class LuaLibrary {
     }
 
     /** @throws IllegalStateException if the library cannot be loaded */
-    static synchronized Library get() {
-        Throwable failure = null;
+    static synchronized SymbolLookup get() {
+        Exception failure = null;
         for (var directories = List.of(TEMPORARY, fallback).iterator(); library == null && directories.hasNext(); ) {
             try {
                 library = unpackAndLoad(directories.next().toAbsolutePath());
-            } catch (IOException | LinkageError cause) {
+            } catch (IOException | IllegalArgumentException cause) {
                 failure = cause;
             }
         }
@@ -52,37 +48,15 @@ public final class LuaLibrary {
         return library;
     }
 
-    private static Library unpackAndLoad(Path directory) throws IOException {
+    private static SymbolLookup unpackAndLoad(Path directory) throws IOException {
         String name = System.mapLibraryName(System.getProperty("os.arch").equals("aarch64") ? "lua51arm64" : "lua5164");
         Path file = Files.createTempFile(directory, "aitta-", name);
         try {
             Files.write(file, resource("/" + name));
-            // jffi tries only once to load itself, so first prove that libraries can be loaded from here.
-            System.load(file.toString());
-            System.getProperties().putIfAbsent(JFFI_DIRECTORY, directory.toString());
-            return open(file);
+            return SymbolLookup.libraryLookup(file, Arena.global());
         } finally {
             if (!file.toFile().delete()) {
                 file.toFile().deleteOnExit();
-            }
-        }
-    }
-
-    /**
-     * When jffi loads itself, it formats the name of its library with the default locale. With Arabic digits, for example,
-     * no such library exists. So the locale of the JVM is changed for this moment, but only if it has such digits.
-     */
-    private static Library open(Path file) {
-        var locale = Locale.getDefault(Locale.Category.FORMAT);
-        boolean hasOtherDigits = DecimalFormatSymbols.getInstance(locale).getZeroDigit() != '0';
-        if (hasOtherDigits) {
-            Locale.setDefault(Locale.Category.FORMAT, Locale.ROOT);
-        }
-        try {
-            return Library.openLibrary(file.toString(), Library.LAZY | Library.LOCAL);
-        } finally {
-            if (hasOtherDigits) {
-                Locale.setDefault(Locale.Category.FORMAT, locale);
             }
         }
     }

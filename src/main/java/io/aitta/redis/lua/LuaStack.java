@@ -126,7 +126,7 @@ public final class LuaStack {
         if (address == 0) {
             throw expected(index, "string");
         }
-        return new NativeString(address, (int) LuaApi.MEMORY.getLong(length), limits);
+        return new NativeString(address, (int) Native.getLong(length), limits);
     }
 
     public byte[] bytes(int index) {
@@ -179,7 +179,7 @@ public final class LuaStack {
     public int push(byte[] bytes) {
         limits.checkMemory();
         long copy = scope.scratch(bytes.length);
-        LuaApi.MEMORY.putByteArray(copy, bytes, 0, bytes.length);
+        Native.write(bytes, copy);
         LuaApi.lua_pushlstring.call(thread, copy, bytes.length);
         return 1;
     }

@@ -1,23 +1,23 @@
 package io.aitta.redis.lua;
 
-import com.kenai.jffi.Closure;
-import com.kenai.jffi.ClosureManager;
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.ToLongFunction;
 
 /** Owns the callbacks and the native scratch memory of a Lua state. */
 final class NativeScope {
-    private final List<Closure.Handle> callbacks = new ArrayList<>();
+    private static final MemorySegment MALLOC = Native.libc("malloc").orElseThrow();
+    private static final MemorySegment FREE = Native.libc("free").orElseThrow();
+
+    private final List<Long> callbacks = new ArrayList<>();
     private long scratch;
     private int scratchBytes;
 
-    /** Returns a C function pointer that calls {@code function}, which must not throw. */
-    long callback(ToLongFunction<Closure.Buffer> function) {
-        var handle = ClosureManager.getInstance()
-                .newClosure(call -> call.setLongReturn(function.applyAsLong(call)), LuaApi.INTEGERS);
-        callbacks.add(handle);
-        return handle.getAddress();
+    /** As {@link Callbacks#register}, until this scope is closed. */
+    long register(Callbacks.Callback callback, Limits limits) {
+        long id = Callbacks.register(callback, limits);
+        callbacks.add(id);
+        return id;
     }
 
     /**
@@ -26,11 +26,11 @@ final class NativeScope {
      */
     long scratch(int bytes) {
         if (bytes >= scratchBytes) {
-            long larger = LuaApi.MEMORY.allocateMemory(bytes + 1024, false);
+            long larger = Native.call(MALLOC, bytes + 1024L, 0, 0, 0);
             if (larger == 0) {
                 throw new IllegalStateException("out of native memory");
             }
-            LuaApi.MEMORY.freeMemory(scratch);
+            Native.call(FREE, scratch, 0, 0, 0);
             scratch = larger;
             scratchBytes = bytes + 1024;
         }
@@ -42,7 +42,7 @@ final class NativeScope {
     }
 
     void close() {
-        callbacks.forEach(Closure.Handle::dispose);
-        LuaApi.MEMORY.freeMemory(scratch);
+        callbacks.forEach(Callbacks::unregister);
+        Native.call(FREE, scratch, 0, 0, 0);
     }
 }

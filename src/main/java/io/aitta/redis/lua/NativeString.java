@@ -7,14 +7,14 @@ import java.util.Objects;
 record NativeString(long address, int length, Limits limits) {
     /** @param index from 0 up to and including the length, where Lua keeps a terminating zero */
     char at(int index) {
-        return (char) (LuaApi.MEMORY.getByte(address + Objects.checkIndex(index, length + 1)) & 0xff);
+        return (char) (Native.getByte(address + Objects.checkIndex(index, length + 1)) & 0xff);
     }
 
     byte[] bytes(int from, int to) {
         Objects.checkFromToIndex(from, to, length);
         limits.reserveCopy(to - from);
         byte[] bytes = new byte[to - from];
-        LuaApi.MEMORY.getByteArray(address + from, bytes, 0, bytes.length);
+        Native.read(address + from, bytes);
         return bytes;
     }
 

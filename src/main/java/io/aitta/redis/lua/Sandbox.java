@@ -239,11 +239,12 @@ public final class Sandbox implements AutoCloseable {
     }
 
     private void pushFunction(String name, LuaFunction function) {
-        long address = scope.callback(call -> enter(function, new LuaStack(call.getLong(0), limits, scope, name)));
-        LuaApi.lua_pushcclosure.call(main.thread, address);
+        long id = scope.register((thread, _, _) -> enter(function, new LuaStack(thread, limits, scope, name)), limits);
+        LuaApi.lua_pushlightuserdata.call(main.thread, id);
+        LuaApi.lua_pushcclosure.call(main.thread, Callbacks.FUNCTION, 1);
     }
 
-    /** The only way from a script into Java. Nothing may be thrown into the C code that calls it. */
+    /** The only way from a script into Java. An exception aborts the script. */
     private int enter(LuaFunction function, LuaStack stack) {
         limits.enterJava();
         nesting++;
@@ -253,10 +254,6 @@ public final class Sandbox implements AutoCloseable {
                 return results;
             }
             limits.raiseOnReturn(stack.thread);
-        } catch (RuntimeException cause) {
-            limits.abort(cause);
-        } catch (Error cause) {
-            limits.abort(new IllegalStateException(cause));
         } finally {
             nesting--;
             limits.enterLua();

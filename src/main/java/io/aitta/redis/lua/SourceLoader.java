@@ -33,12 +33,14 @@ final class SourceLoader {
     private int position;
 
     SourceLoader(Limits limits, NativeScope scope) {
-        reader = scope.callback(call -> {
-            int size = limits.isAborted() ? 0 : Math.min(CHUNK_BYTES, source.length() - position);
-            LuaApi.MEMORY.putLong(call.getLong(2), size);
-            position += size;
-            return source.address() + position - size;
-        });
+        reader = scope.register((sizeAddress, _, _) -> nextChunk(sizeAddress, limits), limits);
+    }
+
+    private long nextChunk(long sizeAddress, Limits limits) {
+        int size = limits.isAborted() ? 0 : Math.min(CHUNK_BYTES, source.length() - position);
+        Native.putLong(sizeAddress, size);
+        position += size;
+        return source.address() + position - size;
     }
 
     /**
@@ -56,7 +58,7 @@ final class SourceLoader {
         // Stop the garbage collector, which could free strings that the parser still uses (CVE-2025-49844).
         LuaApi.lua_gc.call(stack.thread, GC_STOP);
         stack.limits.enterLua();
-        int status = (int) LuaApi.lua_load.call(stack.thread, reader, 0, name);
+        int status = (int) LuaApi.lua_load.call(stack.thread, Callbacks.READER, reader, name);
         stack.limits.enterJava();
         LuaApi.lua_gc.call(stack.thread, GC_RESTART);
         return status == 0 ? 1 : stack.pushNil() + stack.pushCopy(-2);

@@ -1,6 +1,6 @@
 /**
  * Lua 5.1 in a {@link io.aitta.redis.lua.Sandbox}, with the libraries that Redis adds. The interpreter is the reference
- * implementation in C, as built by LuaJava. Its C API is called through jffi, because LuaJava's own binding has no
+ * implementation in C, as built by LuaJava. Its C API is called through Java's foreign function API, because LuaJava's own binding has no
  * allocator or hooks, cannot push binary strings, and gives scripts a bridge to Java.
  *
  * <h2>Where things are decided</h2>

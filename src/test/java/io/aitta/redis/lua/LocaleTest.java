@@ -2,7 +2,6 @@ package io.aitta.redis.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.kenai.jffi.Library;
 import io.aitta.ChildJvm;
 import io.aitta.Prerequisites;
 import java.nio.file.Files;
@@ -51,8 +50,7 @@ class LocaleTest {
         System.out.println(Primary.eval("return table.concat({0.5, '0.5' + 1, cjson.encode({0.5, 2}),"
                 + " cjson.decode('[0.5]')[1] * 2, tostring('a' < 'B'), ('\\228'):upper():byte()}, ' ')"));
         System.out.println("the JVM formats for " + Locale.getDefault(Locale.Category.FORMAT));
-        long conventions = LuaApi.invoke(Library.getDefault().getSymbolAddress("localeconv"), 0, 0, 0, 0);
-        System.out.println(
-                "the decimal point is " + (char) LuaApi.MEMORY.getByte(LuaApi.MEMORY.getAddress(conventions)));
+        long conventions = Native.call(Native.libc("localeconv").orElseThrow(), 0, 0, 0, 0);
+        System.out.println("the decimal point is " + (char) Native.getByte(Native.getLong(conventions)));
     }
 }

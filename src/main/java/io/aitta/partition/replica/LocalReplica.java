@@ -153,7 +153,8 @@ public final class LocalReplica implements SnapshotSource {
             return Optional.empty();
         }
         try {
-            return stalls.watch(() -> reads().readUnlessBusy(keys.gets(), reads().asChosen(read.level()), true));
+            return stalls.watch(() ->
+                    reads().readUnlessBusy(keys.gets(), reads().permissions().asChosen(read.level()), true));
         } catch (RuntimeException notServed) {
             // The actor repeats the read, and then prefetches its rows, or reports the failure.
             return Optional.empty();

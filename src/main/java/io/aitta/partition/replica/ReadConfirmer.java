@@ -260,7 +260,7 @@ public final class ReadConfirmer {
     }
 
     private static boolean isInOffice(Read read) {
-        var now = read.replica().reads().confirmable();
+        var now = read.replica().reads().permissions().confirmable();
         return now != null && ReadConfirmations.isSameOffice(read.primary(), now);
     }
 

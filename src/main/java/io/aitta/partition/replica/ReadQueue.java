@@ -115,14 +115,14 @@ final class ReadQueue {
             rejectLate(read);
             return;
         }
-        if (respond(read, local.reads().asChosen(read.level()))) {
+        if (respond(read, local.reads().permissions().asChosen(read.level()))) {
             return;
         }
         int size = forPrimary.size() + sessions.size();
         if (size >= limits.queuedReads()) {
             read.reject(ErrorReason.OVERLOADED, "partition " + local.id() + " has " + size + " reads waiting");
         } else {
-            (local.reads().isAboutToReach(read.level()) ? sessions : forPrimary).add(read);
+            (local.reads().permissions().isAboutToReach(read.level()) ? sessions : forPrimary).add(read);
         }
     }
 
@@ -265,7 +265,7 @@ final class ReadQueue {
      * @return whether the read was served, started or rejected, or waits at a lock or an expiry
      */
     private boolean respond(Replica.Read read, ReadLevel level) {
-        if (local.reads().isSealedFor(level)) {
+        if (local.reads().permissions().isSealedFor(level)) {
             read.reject(ErrorReason.TABLE_PAUSED, Seals.message(SealLevel.SEAL_LEVEL_ALL));
             return true;
         }
@@ -399,6 +399,7 @@ final class ReadQueue {
      */
     private boolean startBulk(Replica.Read read, ReadLevel level) {
         long freshIndex = local.reads()
+                .permissions()
                 .read(ReadLevel.LEASE, leased -> local.progress().newestIndex(), _ -> {})
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =

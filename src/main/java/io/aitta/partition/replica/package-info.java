@@ -83,7 +83,7 @@
  *   <li>How many elections and replays a node runs at a time: {@code ElectionQueue}, {@code ReplicaHost}.
  *   <li>Which entries the binlogs retain, and when a snapshot is cheaper: {@code BinlogRetention}, {@code RetentionPlan}.
  *   <li>Whether a watch can be resumed: {@code ChangeLog}, {@code WatchStage}.
- *   <li>Whether a replica may serve a read: {@code ReadGate}, {@code StalenessTracker}.
+ *   <li>Whether a replica may serve a read: {@code ReadPermissions}, {@code StalenessTracker}.
  *   <li>Whether a read waits for a locked key: {@code ReadLocks}, {@code ReadQueue}; when a primary asks for the release,
  *       {@code LockWatch}.
  *   <li>How long a scan keeps its snapshot: {@code OpenScans}.

@@ -58,7 +58,7 @@ record ReplicaChooser(
      */
     Optional<NodeId> routeRead(PartitionId partition, ReadLevel level) {
         var local = replicas.get(partition);
-        if (local != null && local.reads().isAboutToReach(level) && isWorking(self, partition)) {
+        if (local != null && local.reads().permissions().isAboutToReach(level) && isWorking(self, partition)) {
             return Optional.of(self);
         }
         return ReadLevel.EVENTUAL.equals(level)

@@ -261,7 +261,7 @@ final class RequestSender implements Requester {
     private void offerEvidence(PendingRequest request, long index) {
         var local = replicas.get(request.partition);
         if (local != null) {
-            local.reads().offerEvidence(index, request.begunNanos);
+            local.reads().permissions().offerEvidence(index, request.begunNanos);
         }
     }
 

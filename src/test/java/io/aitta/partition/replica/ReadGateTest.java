@@ -141,7 +141,7 @@ class ReadGateTest {
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.STRONG))
                 .as("while the primary is transferred")
                 .isEmpty();
-        now += ReadGate.CORRUPT_GRACE_NANOS / 1_000_000;
+        now += ReadPermissions.CORRUPT_GRACE_NANOS / 1_000_000;
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.STRONG)).isPresent();
 
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));

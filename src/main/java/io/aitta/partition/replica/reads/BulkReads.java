@@ -119,11 +119,11 @@ public final class BulkReads implements BulkReader {
             ReadLevel level,
             long deadlineNanos,
             Consumer<Optional<BulkReply>> then) {
-        if (continuesEarlierRead(query) || !replica.reads().needsConfirmation(level)) {
+        if (continuesEarlierRead(query) || !replica.reads().permissions().needsConfirmation(level)) {
             return tryStartConfirmed(replica, query, level, deadlineNanos, then);
         }
         // The confirmation comes first, so that a read that gets none has opened no snapshot and no cursor.
-        var primary = replica.reads().confirmable();
+        var primary = replica.reads().permissions().confirmable();
         if (primary == null || replica.reads().waitsForLock(query, level)) {
             return false;
         }
@@ -171,7 +171,9 @@ public final class BulkReads implements BulkReader {
             withSnapshot(replica, query, level, reopen(replica, query), then);
             return true;
         }
-        var applied = replica.reads().read(level, leased -> replica.store().applyState(), _ -> {});
+        var applied = replica.reads()
+                .permissions()
+                .read(level, leased -> replica.store().applyState(), _ -> {});
         if (applied.isEmpty() || !isRunning(replica) || replica.reads().waitsForLock(query, level)) {
             return false;
         }
@@ -234,7 +236,7 @@ public final class BulkReads implements BulkReader {
             return reply;
         } catch (RuntimeException failure) {
             LOG.warn("A read of {} failed", replica.id(), failure);
-            return replica.reads().leavesReadsToPeers()
+            return replica.reads().permissions().leavesReadsToPeers()
                     ? Optional.empty()
                     : Optional.of(replica.reads().unreadable(failure));
         }
@@ -297,6 +299,7 @@ public final class BulkReads implements BulkReader {
             LocalReplica replica, Query query, ReadLevel level, Snapshot snapshot) {
         if (snapshot.state() == null) {
             replica.reads()
+                    .permissions()
                     .read(level, leased -> replica.store().pin(), PinnedState::close)
                     .ifPresent(snapshot::opened);
         }

@@ -115,6 +115,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
             Consumer<Optional<BulkReply>> then) {
         // The read index: any snapshot that is taken from now on has all acknowledged writes.
         var applied = replica.reads()
+                .permissions()
                 .read(ReadLevel.STRONG, leased -> replica.store().applyState(), _ -> {})
                 .orElse(null);
         if (applied == null) {

@@ -46,7 +46,9 @@ public final class FakeAdmin {
     public final Function<Call, Admin> service;
 
     public FakeAdmin(TopologySource messages, PartitionAccess partitions, LimitSettings limits) {
-        var nodes = new FakeNodes().with("n001", NodeState.UP);
+        // A change of a user is complete when most nodes have applied it.
+        var nodes = new FakeNodes().with("n001", NodeState.UP).with("n002", NodeState.UP);
+        nodes.health.keySet().forEach(node -> nodes.report(node, report -> report.setAppliedEpoch(Long.MAX_VALUE)));
         var view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("default", 16)));
         service = new AdminServiceFactory(
                         view,

@@ -2,12 +2,11 @@ package io.aitta.arch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.tngtech.archunit.core.domain.JavaAccess;
-import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.google.common.collect.Streams;
 import io.aitta.node.Main;
 import java.io.IOException;
+import java.lang.classfile.ClassFile;
+import java.lang.classfile.constantpool.MemberRefEntry;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -29,30 +28,38 @@ class WallClockTest {
             "|",
             "java\\.lang\\.System\\.currentTimeMillis\\(.*",
             "java\\.time\\.\\w+\\.(now|system\\w*|tick\\w+)\\(.*",
-            "java\\.util\\.(Date\\.<init>\\(\\)|Calendar\\.getInstance\\(.*|GregorianCalendar\\.<init>\\(\\))",
-            "java\\.security\\.cert\\.X509Certificate\\.checkValidity\\(\\)",
+            "java\\.util\\.(Date\\.<init>\\(\\)V|Calendar\\.getInstance\\(.*|GregorianCalendar\\.<init>\\(\\)V)",
+            "java\\.security\\.cert\\.X509Certificate\\.checkValidity\\(\\)V",
             "java\\.(nio\\.file|io)\\.[\\w.]+\\.(getLastModifiedTime|lastModified\\w*|creationTime)\\(.*"));
 
     private static final Pattern ROW = Pattern.compile("(?m)^\\| (`[^|]*) \\|");
     private static final Pattern NAME = Pattern.compile("`(\\w+)`");
 
     @Test
-    void onlyTheListedClassesReadTheWallClock() throws IOException {
-        var aitta = new ClassFileImporter()
-                .withImportOption(location -> !location.contains("/io/aitta/proto/"))
-                .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
+    void onlyTheListedClassesReadTheWallClock() throws Exception {
+        var readers = new TreeSet<String>();
+        var classes = Path.of(
+                Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+        try (var files = Files.walk(classes)) {
+            for (Path file :
+                    files.filter(file -> file.toString().endsWith(".class")).toList()) {
+                if (readsWallClock(Files.readAllBytes(file))) {
+                    readers.add(file.getFileName().toString().replaceAll("[$.].*", ""));
+                }
+            }
+        }
         String page = Files.readString(Path.of("docs/internals/time.md"));
         var listed = ROW.matcher(page.substring(page.indexOf("## Who reads the wall clock")))
                 .results()
                 .flatMap(row -> NAME.matcher(row.group(1)).results())
                 .map(name -> name.group(1))
                 .toList();
-        assertThat(readersIn(aitta)).containsExactlyInAnyOrderElementsOf(listed);
+        assertThat(readers).containsExactlyInAnyOrderElementsOf(listed);
     }
 
     @Test
     @SuppressWarnings("UnusedVariable") // Only the bytecode of the planted classes is read.
-    void aCallAndAMethodReferenceAreBothFound() {
+    void aCallAndAMethodReferenceAreBothFound() throws IOException {
         class Calls {
             final Instant now = Instant.now();
         }
@@ -60,23 +67,20 @@ class WallClockTest {
             final LongSupplier now = System::currentTimeMillis;
         }
         for (var planted : Set.of(Calls.class, Refers.class)) {
-            assertThat(readersIn(new ClassFileImporter().importClasses(planted)))
-                    .containsExactly("WallClockTest");
-        }
-    }
-
-    /** The simple names of the top-level classes. */
-    private static Set<String> readersIn(JavaClasses classes) {
-        var readers = new TreeSet<String>();
-        for (JavaClass each : classes) {
-            if (each.getAccessesFromSelf().stream().anyMatch(WallClockTest::readsWallClock)) {
-                readers.add(each.getName().replaceAll(".*\\.|\\$.*", ""));
+            try (var file = planted.getResourceAsStream("/" + planted.getName().replace('.', '/') + ".class")) {
+                assertThat(readsWallClock(file.readAllBytes())).isTrue();
             }
         }
-        return readers;
     }
 
-    private static boolean readsWallClock(JavaAccess<?> access) {
-        return READS_WALL_CLOCK.matcher(access.getTarget().getFullName()).matches();
+    /** The constant pool has each method that a class calls or refers to. */
+    private static boolean readsWallClock(byte[] classFile) {
+        return Streams.stream(ClassFile.of().parse(classFile).constantPool())
+                .anyMatch(entry -> entry instanceof MemberRefEntry member
+                        && READS_WALL_CLOCK.matcher(nameOf(member)).matches());
+    }
+
+    private static String nameOf(MemberRefEntry member) {
+        return member.owner().asInternalName().replace('/', '.') + "." + member.name() + member.type();
     }
 }

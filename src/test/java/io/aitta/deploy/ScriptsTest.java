@@ -156,7 +156,8 @@ class ScriptsTest {
         var scripts = new ArrayList<Path>();
         try (Stream<Path> deployed = Files.walk(DeployFiles.DEPLOY);
                 Stream<Path> tools = Files.list(Path.of("tools"))) {
-            var others = Stream.of(Path.of("aitta"), Path.of(".ci", "run"), Path.of(".ci", "coverage"));
+            var others = Stream.of("aitta", ".ci/run", ".ci/coverage", ".ci/packaging-tests")
+                    .map(Path::of);
             var files = Stream.of(deployed, tools, others).flatMap(paths -> paths);
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 if (Files.readString(file).lines().findFirst().orElse("").matches("#!.*sh")) {

@@ -96,6 +96,7 @@ final class NodeClasses {
             var command = List.of(
                     Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                     "-Xshare:dump",
+                    "-XX:+AOTClassLinking",
                     // A JVM prints errors if this option differs from that of its archive.
                     "--enable-native-access=ALL-UNNAMED",
                     "-Xmx256m",

@@ -2,7 +2,6 @@ package io.aitta.api;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.Feature;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Seals;
 import io.aitta.partition.replica.requests.ReadLevel;

@@ -3,7 +3,6 @@ package io.aitta.kv;
 import com.google.common.base.Ascii;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.GrpcWrite.Checks;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LeaseKeys;

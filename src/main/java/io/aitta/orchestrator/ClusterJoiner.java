@@ -111,7 +111,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      * @param waitForPeers how long the node waits for nodes that may be running
      * @param isToForce whether the node forces a new cluster if it finds no other node with data
      * @param waitsForOtherRegions the setting {@code aitta.node.wait-for-other-regions}
-     * @param whyNotBootstrap see {@link JoinerView#whyNotBootstrap}
+     * @param reasonNotToBootstrap see {@link JoinerView#reasonNotToBootstrap}
      */
     public record Search(
             Collection<String> seeds,
@@ -121,7 +121,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             IncomingCalls calls,
             boolean isToForce,
             boolean waitsForOtherRegions,
-            Supplier<Optional<String>> whyNotBootstrap) {}
+            Supplier<Optional<String>> reasonNotToBootstrap) {}
 
     /** Receives the progress of joining. Called on the joiner's thread. */
     public interface Listener {
@@ -275,7 +275,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 search.calls().verdict(),
                 listener.hasData(),
                 isRemoved.getAsBoolean(),
-                search.whyNotBootstrap().get());
+                search.reasonNotToBootstrap().get());
     }
 
     private Members members() {

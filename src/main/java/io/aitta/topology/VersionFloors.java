@@ -1,6 +1,5 @@
 package io.aitta.topology;
 
-import io.aitta.common.Feature;
 import io.aitta.proto.record.v1.TopologyRecord;
 import io.aitta.proto.record.v1.VersionFloorsRecord;
 import java.util.Collections;

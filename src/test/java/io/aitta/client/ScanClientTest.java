@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
-import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ScanRequest;
 import io.grpc.Status;
 import java.util.ArrayList;

@@ -41,8 +41,7 @@ class RememberedRequestsTest {
             writtenAt.add(elapsed);
             state.apply(wall, Operations.removeExpired(10), increment(fresh));
             for (int id = fresh; id >= 0 && elapsed - writtenAt.get(id) < WINDOW_MILLIS; id--) {
-                assertThat(run(increment(id), wall).getRedis().getInteger())
-                        .isEqualTo(id + 1);
+                assertThat(run(increment(id), wall).getRedis().getInteger()).isEqualTo(id + 1);
             }
             if (step < 300 && random.nextInt(15) == 0) {
                 state.reload();
@@ -96,9 +95,7 @@ class RememberedRequestsTest {
     void theRowsOfClusterVersion6AreFoundAfterTheUpgradeAndThenDeleted() {
         storeAtVersion6(1, 7);
         run(increment(2), LAST_MILLI);
-        assertThat(run(increment(1), LAST_MILLI + WINDOW_MILLIS)
-                        .getRedis()
-                        .getInteger())
+        assertThat(run(increment(1), LAST_MILLI + WINDOW_MILLIS).getRedis().getInteger())
                 .isEqualTo(7);
         assertThat(run(increment(2), LAST_MILLI).getRedis().getInteger()).isEqualTo(1);
 
@@ -138,8 +135,7 @@ class RememberedRequestsTest {
         state.diskFull = Optional.of("the disk is full");
 
         assertThat(run(increment, LAST_MILLI).getRedis().getInteger()).isEqualTo(1);
-        assertThat(run(increment(2), LAST_MILLI).getRejected().getReason())
-                .isEqualTo(ErrorReason.DISK_FULL);
+        assertThat(run(increment(2), LAST_MILLI).getRejected().getReason()).isEqualTo(ErrorReason.DISK_FULL);
     }
 
     @Test
@@ -150,8 +146,12 @@ class RememberedRequestsTest {
 
         run(increment(1), LAST_MILLI);
         assertThat(lastEntry().getRecordVersion()).isEqualTo(EffectsCodec.REQUESTS_RECORD_VERSION);
-        run(increment(2), LAST_MILLI - 2 * WINDOW_MILLIS);
-        state.reload();
+    }
+
+    /** A replica of release 0.7.0 stores no period for them, and all replicas must agree. */
+    @Test
+    void theRowsOfClusterVersion6AreDeletedWithoutALoggedPeriod() {
+        storeAtVersion6(1, 1);
         run(Operations.removeExpired(10), LAST_MILLI);
         state.pass(WINDOW_MILLIS / 2);
         run(Operations.removeExpired(10), LAST_MILLI);

@@ -8,8 +8,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.TableRoutes;
-import io.aitta.common.Feature;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.RequestRows;
 import io.aitta.proto.record.v1.Operation;

@@ -11,7 +11,6 @@ import io.aitta.api.keys.LeaseId;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
-import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;

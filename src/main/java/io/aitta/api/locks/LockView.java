@@ -62,14 +62,12 @@ record LockView(
      * @param meta the response to {@link LeaseRecord#read}
      * @throws ApiException if the key holds other data
      */
-    static LockView of(
-            TransactionResponse table, TransactionResponse meta, @Nullable LockView before, long nowNanos) {
+    static LockView of(TransactionResponse table, TransactionResponse meta, @Nullable LockView before, long nowNanos) {
         TransactionResult key = table.getResults(table.getResultsCount() - 2);
         TransactionResult queue = table.getResults(table.getResultsCount() - 1);
         return new LockView(
                 table.getHeader(),
-                Holding.of(
-                        key, !LockKeys.needsLease(key), before == null ? null : before.key, nowNanos),
+                Holding.of(key, !LockKeys.needsLease(key), before == null ? null : before.key, nowNanos),
                 Holding.of(meta.getResults(0), true, before == null ? null : before.lease, nowNanos),
                 LeaseRecord.numberIn(meta.getResults(1).getValue()),
                 meta.getResultsCount() == 2

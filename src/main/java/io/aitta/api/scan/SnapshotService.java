@@ -66,8 +66,7 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
     public CompletionStage<TakeSnapshotResponse> take(TakeSnapshotRequest request, Call call) {
         TableRoutes table = tableOf(request);
         SlotRange slots = slotsOf(request, table);
-        ByteString name = IdempotencyKey.ofRepeatable(
-                        request.getHeader().getRequestId(), "header.request_id", call)
+        ByteString name = IdempotencyKey.ofRepeatable(request.getHeader().getRequestId(), "header.request_id", call)
                 .hash(0)
                 .orElseGet(() -> random(REQUEST_BYTES))
                 .concat(random(ATTEMPT_BYTES));

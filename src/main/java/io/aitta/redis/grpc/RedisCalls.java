@@ -277,8 +277,7 @@ public record RedisCalls(
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
         if (!command.isRead() && !DataCommands.mayBeStale(redis)) {
-            IdempotencyKey.of(request, header, call)
-                    .addTo(message, keys.isEmpty() ? ByteString.EMPTY : keys.get(0));
+            IdempotencyKey.of(request, header, call).addTo(message, keys.isEmpty() ? ByteString.EMPTY : keys.get(0));
         }
         byte[] operation = checks.requireFits(Operations.encode(message, message.getIsRepeatable() ? null : stamp));
         var slots = DataCommands.slotsOf(keys, List.of(invocation));

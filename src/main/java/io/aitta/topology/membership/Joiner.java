@@ -23,7 +23,7 @@ import java.util.Set;
  * <ul>
  *   <li><b>Joining</b> follows {@link SeedElection}. A node without data does not begin a cluster while an existing
  *       cluster calls it, and joins that cluster instead ({@link IncomingCalls}). It may also need an operator's
- *       permission to begin one ({@link JoinerView#whyNotBootstrap}).
+ *       permission to begin one ({@link JoinerView#reasonNotToBootstrap}).
  *   <li><b>Merging.</b> While a member's cluster lacks most of the known nodes, the member continues to look for them,
  *       because they may have formed the cluster elsewhere ({@link MergeRule}).
  *   <li><b>Forcing.</b> A node that is to force a new cluster first looks for its old one, and joins nothing.
@@ -172,7 +172,7 @@ public final class Joiner {
         boolean isOutside = (state == State.SEARCHING || state == State.JOINING)
                 && !view.members().hasSelf();
         if (isOutside
-                && view.whyNotBootstrap().isPresent()
+                && view.reasonNotToBootstrap().isPresent()
                 && greeting.announcement().cluster().isEmpty()) {
             // Another empty node may have this one as its only seed, and would bootstrap a cluster with it.
             return List.of();
@@ -337,7 +337,7 @@ public final class Joiner {
     }
 
     private void begin(JoinerView view) {
-        var reasonNotTo = view.calls().reasonNotToBegin().or(view::whyNotBootstrap);
+        var reasonNotTo = view.calls().reasonNotToBegin().or(view::reasonNotToBootstrap);
         if (reasonNotTo.isPresent()) {
             actions.add(new JoinerAction.ReportWait(reasonNotTo.get()));
         } else if (settings.isToForce()) {

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  * @param hasData whether the node has replicas, or the cluster has registered its data directory
  * @param isRemoved whether this node no longer belongs to the cluster, which {@code members} does not show: the other
  *     nodes have removed it, or it has adopted a cluster that replaces this one
- * @param whyNotBootstrap why this node, which remembers no cluster, may only join one that exists; empty if it may help
+ * @param reasonNotToBootstrap why this node, which remembers no cluster, may only join one that exists; empty if it may help
  *     to bootstrap one
  */
 public record JoinerView(
@@ -27,7 +27,7 @@ public record JoinerView(
         IncomingCalls.Verdict calls,
         boolean hasData,
         boolean isRemoved,
-        Optional<String> whyNotBootstrap) {
+        Optional<String> reasonNotToBootstrap) {
     /** The nodes of a topology that have an address. */
     static Set<NodeId> nodesOf(Topology topology) {
         return topology.nodes().stream()

@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.Zones;
 import io.aitta.proto.record.v1.MaintenanceCommand;

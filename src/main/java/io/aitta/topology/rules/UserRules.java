@@ -4,7 +4,6 @@ import static io.aitta.topology.rules.Validation.rejectField;
 import static io.aitta.topology.rules.Validation.rejectIf;
 
 import io.aitta.common.Exceptions;
-import io.aitta.common.Feature;
 import io.aitta.common.UserSyntax;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CreateUserRequest;

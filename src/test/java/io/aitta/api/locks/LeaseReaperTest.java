@@ -22,13 +22,10 @@ class LeaseReaperTest {
             Claim.newBuilder().setId("c").setLeaseMillis(10_000).setHolder("me").build();
 
     private final List<TransactionOperation> writes = new ArrayList<>();
-    private final Leases leases = new Leases(
-            request -> {
-                request.getThenOperationsList().stream()
-                        .filter(one -> !one.hasGet())
-                        .forEach(writes::add);
-                return CompletableFuture.completedFuture(TransactionResponse.getDefaultInstance());
-            });
+    private final Leases leases = new Leases(request -> {
+        request.getThenOperationsList().stream().filter(one -> !one.hasGet()).forEach(writes::add);
+        return CompletableFuture.completedFuture(TransactionResponse.getDefaultInstance());
+    });
 
     private LeaseReaper reaper = new LeaseReaper();
 

@@ -164,8 +164,7 @@ final class RangeWriter implements ShellRanges.Client {
         if (!Operations.onlyReads(operation)) {
             byte[] hash =
                     Hashing.murmur3_128().hashUnencodedChars(name + ++requests).asBytes();
-            operation.setRequestId(
-                    RequestId.newBuilder().setHash(ByteString.copyFrom(hash)));
+            operation.setRequestId(RequestId.newBuilder().setHash(ByteString.copyFrom(hash)));
         }
         long beginNanos = world.now();
         untilKnown(operation.build(), outcome -> {

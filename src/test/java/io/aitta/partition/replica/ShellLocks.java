@@ -8,7 +8,6 @@ import io.aitta.api.locks.LeaseReaper;
 import io.aitta.api.locks.Leases;
 import io.aitta.api.locks.LockKeys;
 import io.aitta.api.locks.LockWaiters;
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.GrpcWrite;
@@ -27,7 +26,6 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import io.aitta.proto.v1.TransactionResult;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -128,7 +126,9 @@ final class ShellLocks {
         }
         if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
             var removal = TransactionRequest.newBuilder().setTable(keys.lease().table());
-            removal.addThenOperationsBuilder().getDeleteBuilder().setKey(keys.lease().key());
+            removal.addThenOperationsBuilder()
+                    .getDeleteBuilder()
+                    .setKey(keys.lease().key());
             run(process, removal.build());
         }
         run(process, flush.build()).thenAccept(flushed -> {

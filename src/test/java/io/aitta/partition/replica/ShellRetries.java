@@ -57,9 +57,13 @@ final class ShellRetries {
             String window = world.planted == ShellBug.REQUEST_IDS_FOLLOW_WALL_CLOCK
                     ? "@" + world.clocks.commonErrorMillis() / RequestRows.WINDOW_MILLIS
                     : "";
-            var hash = ByteString.copyFrom(Hashing.murmur3_128().hashUnencodedChars(id + window).asBytes());
+            var hash = ByteString.copyFrom(
+                    Hashing.murmur3_128().hashUnencodedChars(id + window).asBytes());
             return Operations.encode(
-                    Operation.newBuilder().setTransaction(transaction).setRequestId(RequestId.newBuilder().setHash(hash)), null);
+                    Operation.newBuilder()
+                            .setTransaction(transaction)
+                            .setRequestId(RequestId.newBuilder().setHash(hash)),
+                    null);
         }
     }
 

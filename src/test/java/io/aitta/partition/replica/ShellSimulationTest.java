@@ -164,8 +164,7 @@ class ShellSimulationTest {
             var node = world.primary().orElseThrow();
             var process = node.process().orElseThrow();
             var key = ByteString.copyFromUtf8("k");
-            var id = RequestId.newBuilder()
-                    .setHash(ByteString.copyFrom(new byte[16]));
+            var id = RequestId.newBuilder().setHash(ByteString.copyFrom(new byte[16]));
             byte[] delete = Operations.with(
                     Operations.delete(key, null), Operation.newBuilder().setRequestId(id));
             process.write(

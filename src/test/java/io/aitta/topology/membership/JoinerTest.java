@@ -55,7 +55,7 @@ class JoinerTest {
     private Members members = Members.NONE;
     private boolean hasData = true;
     private boolean isRemoved;
-    private Optional<String> whyNotBootstrap = Optional.empty();
+    private Optional<String> reasonNotToBootstrap = Optional.empty();
     private final IncomingCalls calls =
             new IncomingCalls(A, Identity.ADDRESS_AND_ID, "", () -> topology, () -> members.count(), () -> now);
     private Joiner joiner = TestClusters.joiner("a", Topology.EMPTY, List.of(), false);
@@ -75,16 +75,16 @@ class JoinerTest {
 
     @Test
     void aNodeThatNeedsPermissionBeginsAClusterOnlyWhenItHasIt() {
-        whyNotBootstrap = Optional.of("it has no permission");
+        reasonNotToBootstrap = Optional.of("it has no permission");
         assertThat(runFor(600 * SECOND)).doesNotContain(new Begin()).contains(new ReportWait("it has no permission"));
 
-        whyNotBootstrap = Optional.empty();
+        reasonNotToBootstrap = Optional.empty();
         assertThat(tick()).contains(new Begin());
     }
 
     @Test
     void aNodeWithoutPermissionIgnoresEmptyNodesButJoinsAClusterThatExists() {
-        whyNotBootstrap = Optional.of("it has no permission");
+        reasonNotToBootstrap = Optional.of("it has no permission");
         assertThat(greeted(member("b", "", 1))).isEmpty();
         assertThat(only(Join.class, runFor(3 * SECOND))).isEmpty();
 
@@ -142,7 +142,7 @@ class JoinerTest {
 
     /** The last case is a cluster of the previous release whose own upgrade is not finalized. */
     @ParameterizedTest
-    @CsvSource({"1, 1", "0, 4", "5, 5", "5, 6"})
+    @CsvSource({"1, 1", "0, 4", "5, 6", "6, 6", "6, 7"})
     void aNodeDoesNotJoinTheRunningNodesOfAnOldClusterVersion(int version, int maxVersion) {
         start(THREE.toBuilder().setClusterVersion(Math.max(version, 1)).build());
         var old = new JoinerGreeting(
@@ -164,7 +164,7 @@ class JoinerTest {
     @Test
     void aMemberThatHasOnlyMissedTheFinalizationIsJoined() {
         start(THREE);
-        var stale = new JoinerGreeting(member("b", "old", 2).announcement(), false, 7404, 5, 6, true, List.of(), false);
+        var stale = new JoinerGreeting(member("b", "old", 2).announcement(), false, 7404, 6, 7, true, List.of(), false);
         assertThat(only(Join.class, greeted(stale))).hasSize(1);
     }
 
@@ -398,7 +398,7 @@ class JoinerTest {
 
     private JoinerView situation() {
         now += 1_000;
-        return new JoinerView(now, topology, members, calls.verdict(), hasData, isRemoved, whyNotBootstrap);
+        return new JoinerView(now, topology, members, calls.verdict(), hasData, isRemoved, reasonNotToBootstrap);
     }
 
     private List<JoinerAction> tick() {

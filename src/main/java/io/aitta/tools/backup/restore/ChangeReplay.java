@@ -1,6 +1,5 @@
 package io.aitta.tools.backup.restore;
 
-import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.common.KeyHash;
@@ -22,9 +21,6 @@ import java.util.Optional;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.rocksdb.Options;
-import org.rocksdb.RocksDB;
-import org.rocksdb.RocksDBException;
 
 /**
  * Computes the rows of a partition from a full backup and the log. Only keys with changes are assembled, in a temporary
@@ -179,8 +175,7 @@ final class ChangeReplay {
     }
 
     /** Reads changes in their order. */
-    private void forEachChange(Predicate<Event> isWanted, LongConsumer bytesRead, Changes receiver)
-            throws IOException {
+    private void forEachChange(Predicate<Event> isWanted, LongConsumer bytesRead, Changes receiver) throws IOException {
         if (file.isPresent()) {
             BackupFile stored = file.get();
             try (var changes = new SegmentEvents(storage, stored, true, bytesRead)) {

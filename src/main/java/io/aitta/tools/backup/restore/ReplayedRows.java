@@ -16,11 +16,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
-import org.rocksdb.ReadOptions;
-import org.rocksdb.RocksDB;
-import org.rocksdb.RocksDBException;
-import org.rocksdb.Slice;
-import org.rocksdb.WriteOptions;
 
 /**
  * The rows of one partition in a temporary database, while changes are applied to them. Each key has a database row

@@ -5,7 +5,6 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.space.Turns;

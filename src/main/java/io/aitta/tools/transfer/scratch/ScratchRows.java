@@ -1,15 +1,10 @@
 package io.aitta.tools.transfer.scratch;
 
-import com.google.common.io.MoreFiles;
-import com.google.common.io.RecursiveDeleteOption;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.platform.config.RocksDbLibrary;
 import io.aitta.tools.transfer.scratch.ScratchDirectory.Unusable;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
@@ -127,7 +122,8 @@ public final class ScratchRows implements RowLayout.Writer, AutoCloseable {
                     .setWriteBufferSize(WRITE_BUFFER_BYTES)
                     .setCompressionType(CompressionType.LZ4_COMPRESSION)
                     .setTableFormatConfig(format);
-            return new Database(directory, RocksDB.open(options, directory.database().toString()));
+            return new Database(
+                    directory, RocksDB.open(options, directory.database().toString()));
         } catch (RocksDBException failure) {
             delete(directory);
             throw new Unusable(failure);

@@ -253,8 +253,7 @@ public final class TopologyBuilder {
 
     public TopologyBuilder setClusterVersion(int version) {
         otherFields.setClusterVersion(version);
-        // The floors that the old cluster version has implied must outlast it.
-        return base.epoch().equals(Epoch.ZERO) ? this : put(base.versionFloors());
+        return this;
     }
 
     public TopologyBuilder put(VersionFloors floors) {

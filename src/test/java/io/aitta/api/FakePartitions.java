@@ -248,6 +248,13 @@ public final class FakePartitions implements PartitionAccess {
         return scans.count(partition, selection);
     }
 
+    /** From now on, all partitions decline snapshots, for which this fake keeps no states. */
+    public void declineSnapshots() {
+        var declined = new Rejection(ErrorReason.TOO_MANY_SNAPSHOTS, "told to");
+        onWrite = (partition, operation) ->
+                operation.getPin().hasSlots() ? CompletableFuture.completedFuture(declined) : null;
+    }
+
     /** Adds a key that scans find. They do not find keys that were written. */
     public void putForScans(String key) {
         scans.put(key, "");

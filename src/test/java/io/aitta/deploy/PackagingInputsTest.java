@@ -86,10 +86,10 @@ class PackagingInputsTest {
 
     @Test
     void aChangeSelectsNoOtherTests() throws Exception {
-        assertThat(testsFor("src/main/java/io/aitta/common/Release.java\naitta.txt\nclient-notes/a"))
+        assertThat(testsFor("src/main/java/io/aitta/node/Node.java\naitta.txt\nclient-notes/a"))
                 .isEmpty();
         assertThat(testsFor("README.md")).containsExactly("ConformanceIT#theServiceIsExact*", "DistributionIT");
-        assertThat(testsFor("README.md\ndocs/building/clients.md")).containsExactly("ConformanceIT", "DistributionIT");
+        assertThat(testsFor("README.md\ndocs/building/clients.md")).containsExactly("ClientArtifactIT", "ConformanceIT", "DistributionIT");
     }
 
     private static List<String> classesFor(Path changed) throws Exception {

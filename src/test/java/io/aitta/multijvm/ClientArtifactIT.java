@@ -9,12 +9,14 @@ import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The program in client/README.md runs in an empty project that has only the dependency from the guide. */
+@Tag("packaging")
 @Timeout(360)
 class ClientArtifactIT {
     private static final Path PAGE = Path.of("docs/building/clients.md");

@@ -85,7 +85,7 @@ final class Cluster implements AutoCloseable {
         }
     }
 
-    private final Plan plan;
+    private Plan plan;
     private final Path dataDir;
     private final Path logDir;
     private final String network;
@@ -118,6 +118,11 @@ final class Cluster implements AutoCloseable {
     /** Extends the time limits for nodes to start, to stop and to agree, for a run that does not test their speed. */
     void allowDelay(Duration delay) {
         allowedDelay = delay;
+    }
+
+    /** From their next start on, the nodes run in this JVM. After the last fault that needs a process, that saves their warm-up. */
+    void stopForking() {
+        plan = new Plan(plan.nodes(), plan.cuttable(), Optional.empty(), plan.loopDisks(), plan.settings());
     }
 
     /** Sets the token that topology requests and new clients send, for a plan with a token file. */

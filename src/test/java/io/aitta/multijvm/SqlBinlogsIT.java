@@ -31,7 +31,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * A cluster whose binlogs are in H2 or PostgreSQL goes through a snapshot transfer, a move, a split, a failover and a crash of
- * all nodes. The nodes are forked, because a node that is aborted in this JVM still closes its database.
+ * all nodes. Until then the nodes are forked, because a node that is aborted in this JVM still closes its database.
  */
 @Timeout(900)
 @Tag("forked")
@@ -127,6 +127,7 @@ class SqlBinlogsIT {
             assertThat(binlogsWithTheLastWrite(database))
                     .as("the binlogs in the database that have the last write")
                     .hasSizeGreaterThanOrEqualTo(2);
+            cluster.stopForking();
             cluster.start();
             load.awaitProgress();
             load.verify();

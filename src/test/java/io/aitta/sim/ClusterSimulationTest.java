@@ -88,9 +88,9 @@ class ClusterSimulationTest {
 
     private static long seedThatFinds(ClusterBug bug) {
         return switch (bug) {
-            case FORGET_MOVES -> 2;
-            case TRUST_OLD_REPORTS -> 11;
-            case TAKE_ANY_COMMAND -> 7;
+            case FORGET_MOVES, SPLIT_WHILE_MOVING -> 2;
+            case TRUST_OLD_REPORTS -> 13;
+            case TAKE_ANY_COMMAND -> 8;
             default -> 1;
         };
     }

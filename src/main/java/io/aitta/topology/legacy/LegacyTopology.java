@@ -22,7 +22,9 @@ public final class LegacyTopology {
         if (stored == topology.clusterVersion()) {
             return next;
         }
-        next.setClusterVersion(topology.clusterVersion())
+        // The floors that the old cluster version has implied must outlast it.
+        next.put(topology.versionFloors())
+                .setClusterVersion(topology.clusterVersion())
                 .describe("the cluster was converted from cluster version %d to %d", stored, topology.clusterVersion());
         Topology changed = next.preview();
         for (TableInfo table : changed.tables()) {

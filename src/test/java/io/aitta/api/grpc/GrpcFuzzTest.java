@@ -42,6 +42,7 @@ class GrpcFuzzTest {
     @BeforeContainer
     static void open() {
         open = new OpenServer();
+        open.partitions.declineSnapshots();
     }
 
     @AfterContainer

@@ -65,6 +65,7 @@ class StreamingFuzzTest {
     @BeforeContainer
     static void open() {
         open = new OpenServer(OpenServer.GRPC, LIMITS);
+        open.partitions.declineSnapshots();
         for (int i = 0; i < 50; i++) {
             open.partitions.scans.put("a" + i, "value");
         }

@@ -11,7 +11,6 @@ import io.aitta.api.FakeScans;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.StreamReader;
-import io.aitta.common.Release;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.proto.v1.CountRequest;
@@ -131,7 +130,6 @@ class ScanTest {
 
     @Test
     void aScanWithConditionsKeepsNoSnapshotAndCoversNoKeyBeyondItsLimit() {
-        finalizeUpgrade();
         var longest = "{t}" + "x".repeat(OpenServer.LIMITS.maxKeyBytes() - 3);
         scans.put(longest, "v");
         scans.put("{t}y", "v");
@@ -146,17 +144,6 @@ class ScanTest {
                 .getRange();
         assertThat(covered.getEnd()).isEqualTo(utf8(longest + "\0"));
         assertThat(keys(covered.toBuilder())).containsExactly(longest);
-    }
-
-    @Test
-    void reverseScansAndConditionsWaitForTheUpgrade() {
-        rejected(() -> kv.scanPage(whole().setReverse(true).build()))
-                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED")
-                .saying("'reverse'");
-        rejected(() -> kv.scanPage(whole().setWithCondition(true).build()))
-                .with(Code.FAILED_PRECONDITION, "UPGRADE_NOT_FINALIZED")
-                .saying("'with_condition'");
-        assertThat(scans.asked).isEmpty();
     }
 
     @Test
@@ -388,14 +375,6 @@ class ScanTest {
 
         assertThat(Futures.getUnchecked(page).getCursor().isEmpty()).isFalse();
         assertThat(scans.asked).hasSize(1);
-    }
-
-    private void finalizeUpgrade() {
-        var current = open.topology.current();
-        open.topology.publish(current.toBuilder()
-                .setEpoch(current.getEpoch() + 1)
-                .setClusterVersion(Release.CURRENT.maxVersion())
-                .build());
     }
 
     private void badRange(KeyRange.Builder range, String field, String saying) {

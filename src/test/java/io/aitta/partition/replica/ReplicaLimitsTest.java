@@ -270,8 +270,9 @@ class ReplicaLimitsTest extends LiveGroup {
                 node.router.read(P, key, ReadLevel.STRONG, System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(100));
             }
         }
-        node.await("there is a primary", () -> primary().isPresent());
-        node.write(P, "k", new byte[4]);
+        // Until the other node has heard that the disk responds again, writes get DISK_STALLED.
+        byte[] set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[4]), null);
+        node.await("a write succeeds", () -> node.router.write(P, set, Acknowledgement.QUORUM, System.nanoTime() + TimeUnit.SECONDS.toNanos(5)).toCompletableFuture().join() instanceof WriteReply.Done);
         assertThat(node.read(P, "k", ReadLevel.STRONG)).hasSize(4);
     }
 }

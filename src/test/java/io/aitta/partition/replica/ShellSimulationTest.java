@@ -274,26 +274,23 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK,
-                    READS_EXPIRE_BY_THE_CLOCK,
+            case READS_EXPIRE_BY_THE_CLOCK,
                     CONDITION_MISSES_PHANTOMS,
                     FAILED_END_IS_NOT_REPEATED,
                     CHILD_FORGETS_SESSIONS,
-                    LEASE_ENDS_EARLY,
                     CHILD_STARTS_BEFORE_SPLIT -> 2;
-            case KEEPS_PENDING_EFFECTS -> 3;
-            case RESPONDS_BEFORE_COMMIT, RESUMES_ANOTHER_SNAPSHOT -> 4;
-            case RESPONSES_LOST, LOCK_ENDS_WITH_ITS_KEY -> 6;
-            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 7;
+            case PURGES_BEFORE_WRITE_BACK, TORN_SNAPSHOT, LEASE_ENDS_EARLY, LEASE_BY_WALL_CLOCK -> 3;
+            case KEEPS_PENDING_EFFECTS, RESPONDS_BEFORE_COMMIT, RESUMES_ANOTHER_SNAPSHOT -> 4;
+            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS, LOCK_ENDS_WITH_ITS_KEY -> 7;
+            case RESPONSES_LOST -> 8;
+            case FAILOVER_LOSES_LOCKS -> 12;
+            case READS_TRUST_THE_LEASE -> 13;
+            case RANGE_MISSES_LOCKED_INSERT -> 24;
             case CLAIM_IS_UNCONDITIONAL -> 26;
-            case FAILOVER_LOSES_LOCKS -> 11;
-            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 36;
-            case READS_TRUST_THE_LEASE -> 10;
-            case FAILS_CONDITION_WITHOUT_LEASE -> 25;
-            case LEASE_BY_WALL_CLOCK -> 3;
-            case LOCK_KEYS_EXPIRE, EVALUATES_TOO_EARLY -> 40;
-            case TORN_SNAPSHOT -> 2;
-            case RANGE_MISSES_LOCKED_INSERT -> 13;
+            case FAILS_CONDITION_WITHOUT_LEASE -> 33;
+            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 37;
+            case EVALUATES_TOO_EARLY -> 50;
+            case LOCK_KEYS_EXPIRE -> 58;
             default -> 1;
         };
     }

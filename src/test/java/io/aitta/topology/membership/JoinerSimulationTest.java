@@ -98,12 +98,12 @@ class JoinerSimulationTest {
         "FORMER_NODES_DO_NOT_STOP, 1",
         "SURVIVORS_GET_NO_TOPOLOGY, 1",
         "STARVED_NODES_JUDGE, 1",
-        "ONLY_META_COUNTS, 35",
-        "ONLY_MEMBERS_REPORT, 17",
-        "FENCED_NODES_COUNT_AS_VOTING, 43",
+        "ONLY_META_COUNTS, 36",
+        "ONLY_MEMBERS_REPORT, 18",
+        "FENCED_NODES_COUNT_AS_VOTING, 90",
         "JOINING_LIFTS_THE_FENCE, 4",
         "FENCED_NODES_VOUCH, 6",
-        "EMPTY_NODES_TESTIFY, 279"
+        "EMPTY_NODES_TESTIFY, 315"
     })
     void findsAPlantedBug(JoinerBug bug, long knownSeed) {
         plantedBug = bug;

@@ -54,6 +54,7 @@ class RangeCommandsTest extends SingleNodeFixture {
                 ScanRequest.class,
                 request -> request.toBuilder()
                         .setLimit(Math.min(10, request.getLimit()))
+                        .setEndsAtLimit(request.getEndsAtLimit() && request.getLimit() <= 10)
                         .build());
         assertThat(proxied.run("scan").out().lines()).hasSize(35);
         assertThat(proxied.run("scan", "--limit", "17").out().lines()).hasSize(17);

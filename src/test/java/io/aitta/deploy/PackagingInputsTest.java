@@ -89,7 +89,8 @@ class PackagingInputsTest {
         assertThat(testsFor("src/main/java/io/aitta/node/Node.java\naitta.txt\nclient-notes/a"))
                 .isEmpty();
         assertThat(testsFor("README.md")).containsExactly("ConformanceIT#theServiceIsExact*", "DistributionIT");
-        assertThat(testsFor("README.md\ndocs/building/clients.md")).containsExactly("ClientArtifactIT", "ConformanceIT", "DistributionIT");
+        assertThat(testsFor("README.md\ndocs/building/clients.md"))
+                .containsExactly("ClientArtifactIT", "ConformanceIT", "DistributionIT");
     }
 
     private static List<String> classesFor(Path changed) throws Exception {

@@ -78,7 +78,7 @@ public record BatchService(
             checks.key(entry.getKey(), "entries[" + i + "].key");
             checks.value(entry.getValue(), "entries[" + i + "].value", table);
             if (!entry.getLease().isEmpty()) {
-                checkLease(entry, "entries[" + i + "].lease", table, call);
+                checkLease(entry, "entries[" + i + "].lease", call);
             }
             total += entry.getKey().size()
                     + entry.getValue().size()
@@ -123,7 +123,7 @@ public record BatchService(
                 .filter(index -> request.getEntries(index).getLease().isEmpty() != hasLease);
     }
 
-    private void checkLease(KeyValue entry, String field, TableRoutes table, Call call) {
+    private void checkLease(KeyValue entry, String field, Call call) {
         if (entry.hasCollection()) {
             throw ApiException.inField(
                     ErrorReason.BAD_LEASE, field, "only a string can have a lease, not a collection");

@@ -48,7 +48,13 @@ public final class FakeAdmin {
     public FakeAdmin(TopologySource messages, PartitionAccess partitions, LimitSettings limits) {
         // A change of a user is complete when most nodes have applied it.
         var nodes = new FakeNodes().with("n001", NodeState.UP).with("n002", NodeState.UP);
-        nodes.health.keySet().forEach(node -> nodes.report(node, report -> report.setAppliedEpoch(Long.MAX_VALUE).getVitalsBuilder().setNode(node.value())));
+        nodes.health
+                .keySet()
+                .forEach(node -> nodes.report(
+                        node,
+                        report -> report.setAppliedEpoch(Long.MAX_VALUE)
+                                .getVitalsBuilder()
+                                .setNode(node.value())));
         var view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("default", 16)));
         service = new AdminServiceFactory(
                         view,

@@ -272,7 +272,13 @@ class ReplicaLimitsTest extends LiveGroup {
         }
         // Until the other node has heard that the disk responds again, writes get DISK_STALLED.
         byte[] set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[4]), null);
-        node.await("a write succeeds", () -> node.router.write(P, set, Acknowledgement.QUORUM, System.nanoTime() + TimeUnit.SECONDS.toNanos(5)).toCompletableFuture().join() instanceof WriteReply.Done);
+        node.await(
+                "a write succeeds",
+                () -> node.router
+                                .write(P, set, Acknowledgement.QUORUM, System.nanoTime() + TimeUnit.SECONDS.toNanos(5))
+                                .toCompletableFuture()
+                                .join()
+                        instanceof WriteReply.Done);
         assertThat(node.read(P, "k", ReadLevel.STRONG)).hasSize(4);
     }
 }

@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.common.primitives.Ints;
 import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Set;
@@ -45,6 +46,17 @@ public final class AdmissionControl {
     /** @throws ApiException if the limit is reached */
     public Ticket request() {
         return new Ticket(requests, limits.inFlightRequests(), "aitta.limits.in-flight-requests");
+    }
+
+    /**
+     * Admits the renewal or the release of a lease or a lock. Those may exceed the limit by as much again, so other requests cannot lock
+     * them out.
+     *
+     * @throws ApiException if that is reached too
+     */
+    public Ticket holderRequest() {
+        return new Ticket(
+                requests, Ints.saturatedCast(2L * limits.inFlightRequests()), "aitta.limits.in-flight-requests");
     }
 
     /** @throws ApiException if the limit is reached */

@@ -8,6 +8,7 @@ import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.security.Authorizer;
 import io.aitta.platform.security.Principal;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Owner;
 import io.aitta.proto.v1.User;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -47,6 +48,8 @@ public record Call(
 
     private static final Principal NOBODY = Principal.of(User.getDefaultInstance());
     private static final int MAX_TIMEOUT_DIGITS = 8;
+
+    private static final int MAX_PROCESS_CHARS = 128;
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */
     public Call(long deadlineNanos, RequestContext context) {
@@ -97,6 +100,9 @@ public record Call(
                 timeout = Math.min(nanos(header.value()), settings.maxDeadline().toNanos());
             } else if (name.equals("aitta-cluster-version")) {
                 clientVersion = Objects.requireNonNullElse(Ints.tryParse(header.value()), 0);
+            } else if (name.equals("aitta-process")) {
+                context.setProcess(header.value()
+                        .substring(0, Math.min(MAX_PROCESS_CHARS, header.value().length())));
             } else if (name.equals("grpc-encoding") && !header.value().equals("identity")) {
                 throw ApiException.of(
                         ErrorReason.COMPRESSION_UNSUPPORTED,
@@ -105,6 +111,15 @@ public record Call(
             }
         }
         return new Call(context.begunNanos + timeout, context, clientVersion);
+    }
+
+    /** Who makes the call, for whatever it holds. */
+    public Owner owner() {
+        return Owner.newBuilder()
+                .setUser(context.user())
+                .setAddress(context.clientAddress())
+                .setProcess(context.process())
+                .build();
     }
 
     public boolean isExpired() {

@@ -47,6 +47,8 @@ public final class RequestContext {
     private final RequestMetrics.@Nullable Operation operation;
 
     public final RequestIds origin;
+
+    private String process = "";
     /** When the request was read, on {@link System#nanoTime()}'s clock. */
     final long begunNanos;
 
@@ -192,6 +194,15 @@ public final class RequestContext {
     }
 
     /** @param name of the caller's token */
+    /** How the client names its process: see {@code aitta.v1.Owner}. */
+    public void setProcess(String name) {
+        process = name;
+    }
+
+    public String process() {
+        return process;
+    }
+
     public void setUser(String name) {
         user = name;
     }

@@ -2,6 +2,7 @@ package io.aitta.api;
 
 import io.aitta.proto.v1.Topology;
 import io.aitta.topology.LoadInfo;
+import io.aitta.topology.LockPauses;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -24,6 +25,11 @@ public interface TopologySource {
     /** The table's unfinished load. Once a switch has ended it, {@link #current} shows the new generation. */
     default Optional<LoadInfo> loadOf(String table) {
         return Optional.empty();
+    }
+
+    /** At least as new as the last result of {@link #current}. */
+    default LockPauses lockPauses() {
+        return LockPauses.NONE;
     }
 
     /**

@@ -17,7 +17,10 @@ public enum Feature {
     RENEWED_PINS(8),
 
     /** Probes that confirm a primary for its strong reads, which a node of release 0.7.0 cannot decode. */
-    CONFIRMED_READS(8);
+    CONFIRMED_READS(8),
+
+    /** Leases and locks that are rows of their table, and are timed by its primaries instead of in {@code _meta}. */
+    LEASE_TIMERS(8);
 
     private final int version;
 

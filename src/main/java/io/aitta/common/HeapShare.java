@@ -32,7 +32,7 @@ public enum HeapShare {
      * the transactions whose WATCH is older than the record are aborted, and reads by an older watermark are repeated.
      */
     REMOVALS(1),
-    /** Blocked commands at primaries. When the share is full, further blocking commands are rejected. */
+    /** Blocked commands, and the timers of leases and locks, at primaries. When the share is full, further ones are rejected. */
     WAITERS(2),
     /** Writes that wait to be appended to a replica's log. When the share is full, further writes are rejected. */
     WRITE_QUEUES(6),

@@ -1,5 +1,6 @@
 package io.aitta.common;
 
+import com.google.common.hash.Hashing;
 import java.util.Arrays;
 import java.util.Optional;
 
@@ -44,6 +45,11 @@ public final class KeyHash {
     /** The bucket of the key that is in an array from {@code from} to {@code to} (exclusive). */
     public static int bucketOf(byte[] bytes, int from, int to) {
         return slotOf(bytes, from, to) / SLOTS_PER_BUCKET;
+    }
+
+    /** 64 bits that stand for a key, in places that should not have its bytes. They are stored, and must never change. */
+    public static long fingerprintOf(byte[] key) {
+        return Hashing.murmur3_128().hashBytes(key).asLong();
     }
 
     /** The key's hash tag, at least one byte; empty if it has none, so that the whole key is hashed. */

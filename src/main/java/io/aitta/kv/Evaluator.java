@@ -4,6 +4,8 @@ import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
+import io.aitta.kv.leases.LeaseTimers;
+import io.aitta.kv.leases.StoredTimers;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
@@ -167,6 +169,7 @@ public final class Evaluator {
     private final PartitionLocks locks;
     private final PartitionLoad load;
     private final RequestRetention requestIds;
+    private final LeaseTimers leases;
 
     private LogTail tail;
     private Optional<String> growthRejection = Optional.empty();
@@ -174,7 +177,7 @@ public final class Evaluator {
     private LongPredicate isFirstSplitWithdrawn = epoch -> false;
 
     /**
-     * Loads the partition's write sessions from the store. The caller must {@link #close} the evaluator.
+     * Loads the partition's write sessions and leases from the store. The caller must {@link #close} the evaluator.
      *
      * @param store reads the newest rows of the store
      * @throws RowReader.Failure if the store cannot be read
@@ -200,7 +203,23 @@ public final class Evaluator {
         waiters = new Waiters(heap.pool(HeapShare.WAITERS));
         waiterService = new WaiterService(waiters, new Mailboxes(sessions), settings.ownNode());
         locks = new PartitionLocks(applied.getLocks(), retries, waiterService, settings);
-        load = new PartitionLoad(applied, sessions);
+        leases = new LeaseTimers(settings.timeLimit().clock(), heap.pool(HeapShare.WAITERS), settings.recoveryEpoch());
+        load = new PartitionLoad(applied, sessions, leases, () -> loadLeases(true));
+        try {
+            loadLeases(applied.getMayHoldLeases());
+        } catch (RuntimeException failure) {
+            close();
+            throw failure;
+        }
+    }
+
+    private void loadLeases(boolean mayHoldLeases) {
+        StoredTimers.load(leases, pending.over(store), tail.slots(), mayHoldLeases);
+    }
+
+    /** The deadlines of the partition's leases and mutexes, as of the newest entry. Unlike this class, they are thread-safe. */
+    public LeaseTimers leases() {
+        return leases;
     }
 
     // ---- entries ------------------------------------------------------------------------------------------------
@@ -295,6 +314,7 @@ public final class Evaluator {
                 WriteView.ofEntry(rows, tail, clock, removals, settings.events().get(), settings.subscribers());
         keys.respect(locks.locked());
         keys.continueRequests(requestIds);
+        keys.timeLeasesBy(leases);
         keys.withdrawFirstSplits(isFirstSplitWithdrawn);
         var runner = new OperationRunner(
                 settings.commands(),
@@ -473,10 +493,11 @@ public final class Evaluator {
         sessions.loadUnloaded();
     }
 
-    /** Releases the memory of the pending entries, the waiters and the sessions. */
+    /** Releases the memory of the pending entries, the waiters, the leases and the sessions. */
     public void close() {
         pending.close();
         waiters.close();
+        leases.close();
         sessions.close();
     }
 }

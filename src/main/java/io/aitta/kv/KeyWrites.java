@@ -5,9 +5,12 @@ import static io.aitta.kv.GrpcWrite.Growth.SHRINK;
 import static io.aitta.kv.GrpcWrite.ofKey;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.leases.LeaseMembers;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.HashValue;
 import io.aitta.kv.types.Strings;
@@ -72,7 +75,7 @@ record KeyWrites(
 
     private static void checkSet(SetRequest request, Checks checks) {
         checks.key(request.getKey(), "key");
-        checks.lease(request.getLease(), "lease");
+        checkLease(request.getLease(), request.getKeepLease(), "", checks);
         checks.value(request.getValue(), "value");
         if (request.hasCondition()) {
             checks.condition(request.getCondition(), "condition");
@@ -89,16 +92,33 @@ record KeyWrites(
             return response.setVersion(keys.versionOf(key)).build();
         }
         long timeToLive = timeToLive(request.hasTimeToLiveMillis(), request.getTimeToLiveMillis());
-        put(key, request.getValue(), timeToLive, request.getLease());
+        put(key, request.getValue(), timeToLive, request.getLease(), request.getKeepLease());
         return response.setApplied(true).setVersion(keys.version()).build();
     }
 
+    /** @param path of the message that has these two fields */
+    static void checkLease(String lease, boolean keepsLease, String path, Checks checks) {
+        checks.lease(lease, path + "lease");
+        if (keepsLease) {
+            checks.feature(Feature.LEASE_TIMERS, path + "keep_lease");
+            if (!lease.isEmpty()) {
+                checks.reject(
+                        ErrorReason.BAD_LEASE,
+                        path + "keep_lease",
+                        "a write either names a lease, or keeps the key's own");
+            }
+        }
+    }
+
     /** @param lease empty for none */
-    void put(ByteString key, ByteString value, long timeToLiveMillis, String lease) throws Rejected {
-        if (lease.isEmpty()) {
+    void put(ByteString key, ByteString value, long timeToLiveMillis, String lease, boolean keepsLease)
+            throws Rejected {
+        if (keepsLease) {
+            keys.putKeepingLease(key, value, keys.expiresAt(timeToLiveMillis), KeyspaceEvent.IMPLIED);
+        } else if (lease.isEmpty()) {
             keys.put(key, value, keys.expiresAt(timeToLiveMillis));
         } else {
-            LeaseMembers.put(keys, lease, key, value, keys.expiresAt(timeToLiveMillis));
+            LeaseMembers.put(keys, lease, table.getUser(), key, value, keys.expiresAt(timeToLiveMillis));
         }
     }
 

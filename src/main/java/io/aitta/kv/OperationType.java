@@ -3,12 +3,15 @@ package io.aitta.kv;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.leases.LeaseWrites;
+import io.aitta.kv.leases.MutexWrites;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Protos;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.LeaseOperation;
+import io.aitta.proto.record.v1.MutexOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Operation.KindCase;
 import io.aitta.proto.record.v1.Outcome;
@@ -76,12 +79,24 @@ record OperationType(
         TYPES.put(
                 KindCase.LEASE,
                 new OperationType(
-                        (operation, commands) -> LeaseMembers.keysOf(operation.getLease()),
-                        (operation, commands) -> operation.getLease().hasCreate(),
+                        (operation, commands) -> LeaseWrites.keysOf(operation.getLease()),
+                        (operation, commands) -> operation.getLease().hasCreate()
+                                || operation.getLease().hasGrant(),
                         (operation, commands) ->
                                 operation.getLease().getStepCase() != LeaseOperation.StepCase.STEP_NOT_SET,
                         (operation, commands, keys, outcome) ->
-                                outcome.setLease(LeaseMembers.run(keys, operation.getLease()))));
+                                outcome.setLease(new LeaseWrites(keys, keys.leaseTimers(), keys.writes()::onCommit)
+                                        .run(operation.getLease()))));
+        TYPES.put(
+                KindCase.MUTEX,
+                new OperationType(
+                        (operation, commands) -> MutexWrites.keysOf(operation.getMutex()),
+                        (operation, commands) -> operation.getMutex().getStep() == MutexOperation.Step.ACQUIRE
+                                || operation.getMutex().getStep() == MutexOperation.Step.TRY_ACQUIRE,
+                        (operation, commands) -> !operation.getMutex().getKey().isEmpty(),
+                        (operation, commands, keys, outcome) -> outcome.setMutex(
+                                new MutexWrites(keys, keys.leaseTimers(), keys.writes()::onCommit, operation.getMutex())
+                                        .run())));
         // An unbounded range is valid and covers all keys.
         addKeyless(
                 KindCase.DELETE_RANGE,

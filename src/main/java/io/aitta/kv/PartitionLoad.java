@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.RecoveryEpochs;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.Rejected;
@@ -35,6 +36,8 @@ import java.util.function.LongPredicate;
  */
 final class PartitionLoad {
     private final SessionTable sessions;
+    private final LeaseTimers leases;
+    private final Runnable loadLeases;
 
     // The state of the load and the seal after the newest entry, which the store may not have applied yet.
     private LoadState load;
@@ -43,7 +46,10 @@ final class PartitionLoad {
     /** See {@link Evaluator#withdrawSeals}. */
     private LongPredicate isWithdrawn = epoch -> false;
 
-    PartitionLoad(ApplyStateRecord applied, SessionTable sessions) {
+    /** @param loadLeases gives a timer to each lease and claim that runs have written */
+    PartitionLoad(ApplyStateRecord applied, SessionTable sessions, LeaseTimers leases, Runnable loadLeases) {
+        this.leases = leases;
+        this.loadLeases = loadLeases;
         this.load = applied.getLoad();
         this.seal = applied.getSeal();
         this.sessions = sessions;
@@ -70,6 +76,9 @@ final class PartitionLoad {
                 .setRevision(entry.revision())
                 .setSessionFloorMillis(sessions.floorAboveAll())
                 .setTimeMillis(entry.keys().clockMillis());
+        if (wanted.getReportsHolders()) {
+            sealed.setHolders(leases.holders());
+        }
         return entry.answerRegardless(Outcome.newBuilder().setSealed(sealed).build());
     }
 
@@ -115,6 +124,12 @@ final class PartitionLoad {
         // operation is a late duplicate, and clients may have seen that time.
         if (entry.revision() == RecoveryEpochs.firstRevisionOf(RecoveryEpochs.ofRevision(entry.revision()))) {
             entry.keys().clock().stepBack();
+        }
+        if (load.getHasCollections()) {
+            loadLeases.run();
+        }
+        if (open.hasAlive()) {
+            leases.endLoadedExcept(open.getAlive());
         }
         while (load.getCommandsRun() < open.getCommandsCount()) {
             var execution = entry.execute(

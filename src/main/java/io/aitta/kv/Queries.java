@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.leases.LeaseReads;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
@@ -42,7 +43,13 @@ public final class Queries {
      */
     public static boolean needsOnlyValue(GetOperation get) {
         // A get with no field at all reads the empty key, for MGET or EXISTS in a split table.
-        return !get.getKey().isEmpty() || !(get.hasRedis() || get.hasRows() || get.hasSince() || get.hasAttempt());
+        return !get.getKey().isEmpty()
+                || !(get.hasRedis() || get.hasRows() || get.hasSince() || get.hasAttempt() || get.hasLeases());
+    }
+
+    /** Whether a read only renews leases or claims, which must not wait behind other requests. */
+    public static boolean onlyRenews(GetOperation get) {
+        return get.hasLeases() && LeaseReads.onlyRenews(get.getLeases());
     }
 
     /** Whether a read that {@link #needsOnlyValue} cannot be served from its key's row alone. */
@@ -114,6 +121,11 @@ public final class Queries {
         try (var claim = memory.claim()) {
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
             metered.limitTo(maxWholeBytes(get));
+            if (get.hasLeases()) {
+                return GetOutcome.newBuilder()
+                        .setLeases(LeaseReads.fromRows(new ReadView(metered, revision, time, false), get.getLeases()))
+                        .build();
+            }
             return get.hasAttempt()
                     ? ReadAttempts.serve(get.getAttempt(), commands, metered, revision, time, onBug)
                     : serve(get, commands, new ReadView(metered, revision, time, false), claim::add, onBug);

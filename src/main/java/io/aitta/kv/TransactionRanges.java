@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.RangeDigest;
 import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.kv.space.KeySpace;
@@ -114,6 +115,7 @@ final class TransactionRanges {
         var value = Value.of(row);
         var entry = value.toScanEntry(key, requireNonNull(writes.commands()).lengthOf(value));
         Value.remainingMillis(row.getExpiresAtMillis(), keys.nowMillis()).ifPresent(entry::setRemainingMillis);
+        entry.setLease(LeaseIds.idIn(row.getLease()));
         return entry.build();
     }
 

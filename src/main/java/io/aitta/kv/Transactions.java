@@ -5,6 +5,7 @@ import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RangeDigest;
 import io.aitta.kv.rows.TaggedSpan;
@@ -180,7 +181,8 @@ final class Transactions {
             case GET, DELETE, INCREMENT, PERSIST -> {}
             case SET -> {
                 checks.value(operation.getSet().getValue(), field + ".value");
-                checks.lease(operation.getSet().getLease(), field + ".lease");
+                KeyWrites.checkLease(
+                        operation.getSet().getLease(), operation.getSet().getKeepLease(), field + ".", checks);
             }
             case APPEND -> checks.value(operation.getAppend().getValue(), field + ".value");
             case EXPIRE ->
@@ -243,7 +245,8 @@ final class Transactions {
         switch (operation.getKindCase()) {
             case GET ->
                 writes.previous(key).ifPresent(found -> {
-                    result.setValue(found.getValue());
+                    result.setValue(found.getValue())
+                            .setLease(LeaseIds.idIn(keys.get(key).orElseThrow().getLease()));
                     if (found.hasRemainingMillis()) {
                         result.setRemainingMillis(found.getRemainingMillis());
                     }
@@ -251,7 +254,7 @@ final class Transactions {
             case SET -> {
                 var set = operation.getSet();
                 long timeToLive = writes.timeToLive(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
-                writes.put(key, set.getValue(), timeToLive, set.getLease());
+                writes.put(key, set.getValue(), timeToLive, set.getLease(), set.getKeepLease());
             }
             case DELETE -> keys.delete(key);
             case APPEND ->

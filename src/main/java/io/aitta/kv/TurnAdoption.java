@@ -2,6 +2,8 @@ package io.aitta.kv;
 
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.kv.RemovalHistory.Removal;
+import io.aitta.kv.leases.LeaseTimers;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RequestRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -22,6 +24,13 @@ final class TurnAdoption {
         keys.clock().raiseTo(committed.getTimestampMillis(), committed.getTimeMicros());
         for (var ofTurn : changes) {
             var change = ofTurn.hasRequest() ? adoptRequest(keys, ofTurn) : ofTurn;
+            if (change.getKind() == Change.Kind.RANGE_DELETED) {
+                // The coordinator does not know which partitions have leases.
+                change =
+                        change.toBuilder().setSparesLeases(keys.mayHoldLeases()).build();
+            } else if (change.getKind() == Change.Kind.DELETE && LeaseKeys.contains(change.getKey())) {
+                keys.leaseTimers().stop(new LeaseTimers.Name(change.getKey(), ""));
+            }
             keys.writes().raiseRevision(change.getVersion());
             if (change.getFieldCount() > 0) {
                 keys.expectCollections();

@@ -37,6 +37,9 @@ final class WriteSet {
     /** The keys and buckets that the current operation has removed. {@link #commit} adds them to the history. */
     private final List<Removal> removals = new ArrayList<>(0);
 
+    /** What {@link #commit} does for the current operation. */
+    private final List<Runnable> onCommit = new ArrayList<>(0);
+
     private State state = State.COMMITTED;
 
     /** The revision of the last committed write. */
@@ -82,6 +85,7 @@ final class WriteSet {
         if (flushedVersion != 0) {
             history.raiseFloor(flushedVersion);
         }
+        onCommit.forEach(Runnable::run);
         end(State.COMMITTED);
     }
 
@@ -96,6 +100,7 @@ final class WriteSet {
         state = next;
         hasWritten = false;
         removals.clear();
+        onCommit.clear();
         flushedVersion = 0;
     }
 
@@ -123,6 +128,11 @@ final class WriteSet {
     void publish(Publication message) {
         checkRunning();
         published.add(message);
+    }
+
+    void onCommit(Runnable action) {
+        checkRunning();
+        onCommit.add(action);
     }
 
     void removed(Removal removal) {

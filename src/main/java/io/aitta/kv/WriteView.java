@@ -4,9 +4,11 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
+import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
@@ -86,6 +88,9 @@ final class WriteView extends KeySpace {
     private LongPredicate isFirstSplitWithdrawn = epoch -> false;
 
     private RequestRetention requests = RequestRetention.unknown();
+
+    /** Null in a trial and at a coordinator. */
+    private @Nullable LeaseTimers leaseTimers;
 
     private WriteView(
             MeteredRows rows,
@@ -276,12 +281,18 @@ final class WriteView extends KeySpace {
 
     @Override
     public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
-        long lease = event.isInPlace()
-                ? row(key).filter(old -> !isExpired(old))
-                        .map(StoredValue::getLease)
-                        .orElse(0L)
-                : 0;
-        put(key, value, expiresAtMillis, event, lease);
+        put(key, value, expiresAtMillis, event, event.isInPlace() ? leaseOf(key) : 0);
+    }
+
+    @Override
+    public void putKeepingLease(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
+        put(key, value, expiresAtMillis, event, leaseOf(key));
+    }
+
+    private long leaseOf(ByteString key) {
+        return row(key).filter(old -> !isExpired(old))
+                .map(StoredValue::getLease)
+                .orElse(0L);
     }
 
     @Override
@@ -383,6 +394,11 @@ final class WriteView extends KeySpace {
                         : change(Change.Kind.DELETE, key).setEvent(event.text())));
     }
 
+    @Override
+    public void deleteLeased(ByteString key) {
+        get(key).ifPresent(old -> delete(old, change(Change.Kind.DELETE, key).setLeaseEnded(true)));
+    }
+
     /** Deletes a key whose row {@code old} has expired. */
     void deleteExpired(ByteString key, StoredValue old) {
         Invariant.check(isExpired(old), "a key is removed before it has expired");
@@ -410,6 +426,7 @@ final class WriteView extends KeySpace {
         long newestVersion = writes.hasWritten() ? version() : revision();
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
         change.setKeepsRequests(requests.mayHaveRows() && span.equals(KeySpan.ALL));
+        change.setSparesLeases(mayHoldLeases());
         add(RangeDeletion.plan(change, slots(), rows()).setDropsAllFields(mayHoldCollections));
         noteRangeRemoval(change, newestVersion);
     }
@@ -438,6 +455,21 @@ final class WriteView extends KeySpace {
 
     RequestRetention requests() {
         return requests;
+    }
+
+    // ---- leases ------------------------------------------------------------------------------------------------
+
+    void timeLeasesBy(LeaseTimers ofPrimary) {
+        leaseTimers = ofPrimary;
+    }
+
+    /** A trial and a coordinator get timers of their own, which nobody looks at. */
+    LeaseTimers leaseTimers() {
+        return leaseTimers != null ? leaseTimers : new LeaseTimers(() -> 0, new HeapPool(Long.MAX_VALUE), 0);
+    }
+
+    boolean mayHoldLeases() {
+        return leaseTimers == null || !leaseTimers.isEmpty();
     }
 
     // ---- transactions across partitions ------------------------------------------------------------------------

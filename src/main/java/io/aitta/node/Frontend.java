@@ -63,6 +63,7 @@ record Frontend(
                 tables,
                 admin,
                 services.createLoads(orchestrator),
+                services.createLockCommands(orchestrator),
                 announcement ->
                         backups.running.announce(announcement, link.view().current()),
                 admission,

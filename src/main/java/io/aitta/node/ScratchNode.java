@@ -169,6 +169,9 @@ final class ScratchNode {
                 call -> {
                     throw noService();
                 },
+                (command, call) -> {
+                    throw noService();
+                },
                 announcement -> {
                     throw noService();
                 },

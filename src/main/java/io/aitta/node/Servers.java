@@ -34,6 +34,7 @@ import io.aitta.platform.metrics.Metrics;
 import io.aitta.platform.security.BindAddressValidator;
 import io.aitta.platform.security.PortSecurity;
 import io.aitta.platform.security.Security;
+import io.aitta.proto.record.v1.LockCommand;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AnnounceBackupRequest;
 import io.aitta.proto.v1.AnnounceBackupResponse;
@@ -53,6 +54,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -76,6 +78,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
             Routing tables,
             Function<Call, Admin> admin,
             Function<Call, Loads> loads,
+            BiFunction<LockCommand, Call, CompletionStage<?>> lockCommands,
             Function<AnnounceBackupRequest, AnnounceBackupResponse> announcements,
             AdmissionControl admission,
             Metrics metrics,
@@ -139,6 +142,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         node.tables(),
                         node.admin(),
                         node.loads(),
+                        node.lockCommands(),
                         node.announcements(),
                         call -> new HttpService(keyBrowser, settingsReport, call),
                         node.health()::isReady,

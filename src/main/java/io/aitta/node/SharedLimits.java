@@ -1,7 +1,7 @@
 package io.aitta.node;
 
-import io.aitta.api.locks.ReaperService;
 import io.aitta.common.HeapShare;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.partition.replica.PinnedStates;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.proto.record.v1.LimitUsage;
@@ -25,17 +25,7 @@ record SharedLimits(NodeBase base, DataPlane data, Frontend frontend) {
         addConnections(all);
         addMemory(all);
         addSnapshots(all);
-        frontend.servers()
-                .grpc()
-                .leaseBytes()
-                .forEach(
-                        (table, bytes) -> all.add(
-                                ofTable(
-                                        table,
-                                        "bytes for leases and held locks",
-                                        bytes,
-                                        ReaperService.MAX_TABLE_BYTES,
-                                        "At the limit, none is granted. Revoke leases, attach more keys to each, or use another table")));
+
         return all.stream()
                 .filter(usage -> usage.getUsed() >= NEARLY_USED_UP * usage.getLimit())
                 .toList();
@@ -81,6 +71,13 @@ record SharedLimits(NodeBase base, DataPlane data, Frontend frontend) {
     private void addMemory(List<LimitUsage> all) {
         all.add(ofHeap(HeapShare.CLIENTS, "connections and their requests", "the largest connections are closed"));
         all.add(ofHeap(HeapShare.WAITERS, "blocked Redis commands", "further ones are rejected"));
+        var heap = base.resources().heap();
+        all.add(
+                ofNode(
+                        "bytes of heap for leases, locks and blocked Redis commands",
+                        heap.usedBytes(HeapShare.WAITERS),
+                        LeaseTimers.limitIn(heap.limitBytes(HeapShare.WAITERS)),
+                        "At the limit, no lease or lock is granted. Revoke leases, attach more keys to each, give the node more memory, or add nodes"));
         all.add(ofHeap(HeapShare.PUB_SUB, "channels and undelivered messages", "PUBLISH is rejected"));
     }
 

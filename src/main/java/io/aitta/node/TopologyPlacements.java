@@ -1,9 +1,12 @@
 package io.aitta.node;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
+import io.aitta.kv.leases.LeaseRules;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
@@ -279,6 +282,23 @@ public final class TopologyPlacements implements Placements {
     @Override
     public boolean isHidden(PartitionId partition) {
         return topology.get().loadOf(partition).isPresent();
+    }
+
+    @Override
+    public LeaseRules leaseRulesOf(PartitionId partition) {
+        return new LeaseRules() {
+            @Override
+            public boolean isRunning() {
+                Topology now = topology.get();
+                return Feature.LEASE_TIMERS.isEnabledAt(now.clusterVersion())
+                        && now.partition(partition.sibling(0)).isPresent();
+            }
+
+            @Override
+            public boolean mayHold(ByteString mutex, String claim) {
+                return topology.get().lockPauses().millisOf(partition.table(), mutex.toByteArray(), claim) == 0;
+            }
+        };
     }
 
     @Override

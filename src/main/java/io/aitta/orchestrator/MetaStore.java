@@ -21,6 +21,7 @@ import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.topology.Epoch;
+import io.aitta.topology.LockPauses;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.rules.Decision;
@@ -189,6 +190,10 @@ record MetaStore(PartitionAccess access, LongSupplier timeoutNanos) {
                 .addThenOperations(set(HEAD, longBytes(epoch)))
                 .addThenOperations(set(epochKey(epoch), change.toByteString()))
                 .addThenOperations(set(topologyKey(epoch), ByteString.copyFrom(TopologyCodec.encode(after))));
+        if (after.lockPauses().hasOldRecords()) {
+            transaction.addThenOperations(
+                    set(LockPauses.OLD_RECORDS_CLOSED.getBytes(StandardCharsets.UTF_8), ByteString.EMPTY));
+        }
         if (epoch > EPOCHS_KEPT) {
             transaction
                     .addThenOperations(delete(epochKey(epoch - EPOCHS_KEPT)))

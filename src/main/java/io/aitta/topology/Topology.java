@@ -233,6 +233,10 @@ public final class Topology {
         return otherFields.getSettingsMap();
     }
 
+    public LockPauses lockPauses() {
+        return new LockPauses(otherFields.getLockPauses());
+    }
+
     public VersionFloors versionFloors() {
         return VersionFloors.in(otherFields, epoch);
     }

@@ -6,6 +6,7 @@ import com.google.errorprone.annotations.FormatMethod;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.LockPausesRecord;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.record.v1.TopologyRecord;
 import io.aitta.proto.v1.RecordBackupRequest;
@@ -253,6 +254,15 @@ public final class TopologyBuilder {
 
     public TopologyBuilder setClusterVersion(int version) {
         otherFields.setClusterVersion(version);
+        return this;
+    }
+
+    public TopologyBuilder put(LockPauses pauses) {
+        if (pauses.record().equals(LockPausesRecord.getDefaultInstance())) {
+            otherFields.clearLockPauses();
+        } else {
+            otherFields.setLockPauses(pauses.record());
+        }
         return this;
     }
 

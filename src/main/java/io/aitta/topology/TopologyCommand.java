@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.LockPause;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.Maintenance;
 import java.util.List;
@@ -118,6 +119,9 @@ public sealed interface TopologyCommand {
 
     /** Ends these maintenances, whose time is over, unless they have been renewed since. */
     record ExpireMaintenance(Map<NodeId, Maintenance> over) implements TopologyCommand {}
+
+    /** Ends these pauses of locks, whose time is over. */
+    record EndLockPauses(Set<LockPause> over) implements TopologyCommand {}
 
     /** Reports that learners have become voters. Other replicas in the report are ignored. */
     record ReportPromoted(List<Preference> promoted) implements TopologyCommand {}

@@ -85,6 +85,7 @@ public final class OpenServer implements AutoCloseable {
                 new Routing(topology),
                 admin.service,
                 OpenServer::noLoads,
+                (command, call) -> CompletableFuture.completedFuture(null),
                 announcement -> AnnounceBackupResponse.getDefaultInstance(),
                 OpenServer::httpService,
                 ready::get,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.leases.LeaseMembers;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;

@@ -73,6 +73,7 @@ import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.ResetSettingRequest;
+import io.aitta.proto.v1.ResumeLocksRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
@@ -195,6 +196,11 @@ record AdminService(
     @Override
     public CompletionStage<BeginMaintenanceResponse> beginMaintenance(BeginMaintenanceRequest request) {
         return maintenance.beginMaintenance(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> resumeLocks(ResumeLocksRequest request) {
+        return commands.change(request, call);
     }
 
     @Override

@@ -17,6 +17,7 @@ import io.aitta.platform.config.LiveSettings;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.platform.metrics.MetricsSettings;
 import io.aitta.platform.security.Authorizer;
+import io.aitta.proto.record.v1.LockCommand;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.Loads;
@@ -26,7 +27,10 @@ import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.SplitPolicy;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -107,9 +111,7 @@ public record AdminServiceFactory(
 
     /** Like {@link #create(CompletionStage, RegionFailover)}, for the service Loads. */
     public Function<Call, Loads> createLoads(CompletionStage<OrchestratorClient> orchestrator) {
-        var commands = new AdminCommandSender(
-                view,
-                (command, deadlineNanos) -> orchestrator.thenCompose(there -> there.submit(command, deadlineNanos)));
+        var commands = senderTo(orchestrator);
         var live = new LiveStateCollector(agents, health);
         var pacer = new LoadPacer(settings);
         var heartbeats = new LoadHeartbeats(
@@ -119,5 +121,29 @@ public record AdminServiceFactory(
                 System::nanoTime,
                 LoadService.HEARTBEAT_INTERVAL_NANOS);
         return call -> new LoadService(commands, view, live, partitions, limits, splits, pacer, heartbeats, call);
+    }
+
+    /** The stage of a command completes when this node's topology has the change, so the next call need not send it again. */
+    public BiFunction<LockCommand, Call, CompletionStage<?>> createLockCommands(
+            CompletionStage<OrchestratorClient> orchestrator) {
+        var commands = senderTo(orchestrator);
+        var inFlight = new ConcurrentHashMap<LockCommand, CompletableFuture<?>>();
+        // Many claims may need the same change at once.
+        return (command, call) -> {
+            var result = inFlight.computeIfAbsent(
+                    command,
+                    first -> commands.send(command, call)
+                            .thenCompose(done -> view.first(
+                                            topology -> topology.epoch().value() >= done.epoch())
+                                    .completeOnTimeout(view.current(), call.remainingNanos(), TimeUnit.NANOSECONDS))
+                            .toCompletableFuture());
+            return result.whenComplete((done, failure) -> inFlight.remove(command, result));
+        };
+    }
+
+    private AdminCommandSender senderTo(CompletionStage<OrchestratorClient> orchestrator) {
+        return new AdminCommandSender(
+                view,
+                (command, deadlineNanos) -> orchestrator.thenCompose(there -> there.submit(command, deadlineNanos)));
     }
 }

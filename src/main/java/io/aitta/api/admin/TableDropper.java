@@ -2,6 +2,7 @@ package io.aitta.api.admin;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.common.Exceptions;
@@ -35,11 +36,12 @@ import java.util.concurrent.TimeUnit;
  *   <li>Begin a load, and seal the table against writes as a merge does. If this node dies, the orchestrator cancels the load.
  *   <li>Begin the load's switch, which is never committed. Its topology epoch comes after the table's last write.
  *   <li>Wait until each backup has shipped everything before that epoch, or has stopped or fallen silent.
+ *   <li>If the table has had locks, seal it against all requests, and learn which are held: see {@link io.aitta.topology.LockPauses}.
  *   <li>Drop the table, which ends the load.
  * </ol>
  *
- * <p>If a step fails or the deadline is near, the load is cancelled, and the table is as it was. Without a running backup, only
- * the last step is taken. Each call has its own instance.
+ * <p>If a step fails or the deadline is near, the load is cancelled, and the table is as it was. Without a running backup or locks, only
+ * the last step is taken. If only the locks need the seals, and those fail, all locks of the table's name are paused instead. Each call has its own instance.
  */
 final class TableDropper {
     /** The {@code source} of the load. A repeated drop resumes the load of an interrupted one. */
@@ -92,11 +94,30 @@ final class TableDropper {
                 .lastBackup()
                 .filter(RecordBackupRequest::getContinuous)
                 .ifPresent(last -> lacking.add(last.getLocation()));
-        return followers().thenCompose(running -> running.isEmpty() ? drop() : dropWhenShipped(running));
+        return followers().thenCompose(running -> {
+            if (!running.isEmpty()) {
+                return dropWhenShipped(running);
+            }
+            return hasHadLocks()
+                            && view.current()
+                                    .load(table)
+                                    .filter(load -> !isDrop(load))
+                                    .isEmpty()
+                    ? dropWhenShipped(running).exceptionallyCompose(unsealed -> drop())
+                    : drop();
+        });
+    }
+
+    private boolean hasHadLocks() {
+        return view.current().lockPauses().longestMillis(table) > 0;
     }
 
     private CompletionStage<DropTableResponse> drop() {
-        return commands.send(request, call).thenApply(done -> {
+        return drop(request);
+    }
+
+    private CompletionStage<DropTableResponse> drop(Message command) {
+        return commands.send(command, call).thenApply(done -> {
             var response = DropTableResponse.newBuilder().setEpoch(done.epoch());
             lacking.forEach(location -> response.addWarnings("the continuous backup in " + location
                     + " is not running, so it lacks the table's writes since it has stopped"));
@@ -132,7 +153,7 @@ final class TableDropper {
                 .setTable(table)
                 .setMode(LoadMode.LOAD_MODE_MERGE)
                 .setSource(SOURCE)
-                .setDescription("drop, which waits for the continuous backup")
+                .setDescription(running.isEmpty() ? "drop" : "drop, which waits for the continuous backup")
                 .setReplacesEpoch(createdEpoch);
         return commands.send(
                         LoadCommand.newBuilder().setTable(table).setBegin(begin).build(), call)
@@ -140,9 +161,16 @@ final class TableDropper {
                 .thenCompose(load -> seal(load)
                         .thenCompose(paused ->
                                 commands.send(command(load).setBeginSwitch(true).build(), call))
-                        .thenCompose(switching -> awaitShipped(load, switching.epoch()))
-                        .thenCompose(shipped -> drop())
+                        .thenCompose(switching -> awaitShipped(load, switching.epoch())
+                                .thenCompose(shipped -> dropSealed(load, switching.epoch())))
                         .exceptionallyCompose(failure -> cancel(load, failure)));
+    }
+
+    private CompletionStage<DropTableResponse> dropSealed(LoadInfo load, long switchEpoch) {
+        return hasHadLocks()
+                ? TableLoads.sealForDrop(partitions, view.current(), load, switchEpoch, waitUntilNanos)
+                        .thenCompose(this::drop)
+                : drop();
     }
 
     private CompletionStage<LoadInfo> loadAfter(OrchestratorReply.Done begun) {

@@ -7,7 +7,9 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.platform.health.ClusterHealth;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.redis.port.push.Subscription;
 import io.aitta.topology.LoadInfo;
+import io.aitta.topology.LockPauses;
 import io.aitta.topology.Topology;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -23,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Caches the topology as an API message, and rebuilds it when the topology or a node's state changes. Thread-safe. */
 public final class TopologyMessageCache implements TopologySource, AutoCloseable {
+    private final TopologyView view;
     private final ClusterHealth health;
     private final Set<String> forgottenAddresses;
     private final List<AutoCloseable> subscriptions = new ArrayList<>();
@@ -49,6 +52,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     /** @param forgottenAddresses see {@link io.aitta.orchestrator.RememberedAddresses#forgotten} */
     public TopologyMessageCache(TopologyView view, ClusterHealth health, Set<String> forgottenAddresses) {
         this.forgottenAddresses = Set.copyOf(forgottenAddresses);
+        this.view = view;
         this.health = health;
         subscriptions.add(view.subscribe(topology -> renew(topology)));
         subscriptions.add(health.subscribe(() -> renew(view.current())));
@@ -63,6 +67,11 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     public boolean mayBeGone(String node) {
         var id = new NodeId(node);
         return health.isConnectionClosed(id) || health.isStopping(id);
+    }
+
+    @Override
+    public LockPauses lockPauses() {
+        return view.current().lockPauses();
     }
 
     @Override

@@ -12,8 +12,9 @@ import io.aitta.api.CommandService;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.keys.RequestValidator;
-import io.aitta.api.locks.LeaseService;
-import io.aitta.api.locks.LockService;
+import io.aitta.api.leases.Expirations;
+import io.aitta.api.leases.RoutedTables;
+import io.aitta.api.locks.LeaseUpgrade;
 import io.aitta.api.locks.ReaperService;
 import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.SnapshotService;
@@ -28,6 +29,7 @@ import io.aitta.platform.config.GrpcSettings;
 import io.aitta.platform.metrics.Metrics;
 import io.aitta.platform.security.ConnectionGate;
 import io.aitta.platform.security.PortSecurity;
+import io.aitta.proto.record.v1.LockCommand;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.AnnounceBackupRequest;
@@ -51,6 +53,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -85,7 +88,7 @@ public final class GrpcServer {
     private final AdmissionControl admission;
     private final SharedKillSwitch streams;
     private final GrpcAuthorizer authorizer;
-    private final ReaperService reaper;
+    private final Expirations expirations;
     private final Executor dispatcher;
 
     private GrpcServer(
@@ -95,7 +98,7 @@ public final class GrpcServer {
             AdmissionControl admission,
             SharedKillSwitch streams,
             GrpcAuthorizer authorizer,
-            ReaperService reaper,
+            Expirations expirations,
             Executor dispatcher) {
         this.rpcs = rpcs.stream().collect(Collectors.toMap(rpc -> rpc.method, rpc -> rpc));
         this.listener = listener;
@@ -103,7 +106,7 @@ public final class GrpcServer {
         this.admission = admission;
         this.streams = streams;
         this.authorizer = authorizer;
-        this.reaper = reaper;
+        this.expirations = expirations;
         this.dispatcher = dispatcher;
     }
 
@@ -124,6 +127,7 @@ public final class GrpcServer {
             Routing routing,
             Function<Call, Admin> admin,
             Function<Call, Loads> loads,
+            BiFunction<LockCommand, Call, CompletionStage<?>> lockCommands,
             Function<AnnounceBackupRequest, AnnounceBackupResponse> announcements,
             Function<Call, Http> http,
             BooleanSupplier ready,
@@ -153,18 +157,14 @@ public final class GrpcServer {
         var validator = new RequestValidator(admission.limits());
         var listings = ListingSnapshots.of(
                 new SnapshotService(services.partitions(), services.routing(), validator), system.executionContext());
-        var kv = KvService.factory(
+        var tables = new RoutedTables(
                 services.partitions(),
-                services.changes(),
-                services.commands(),
-                services.collections(),
                 services.routing(),
-                admission.limits(),
-                listings,
-                system.executionContext());
-        var leases =
-                new LeaseService(kv, services.partitions(), services.routing(), validator, system.executionContext());
-        var locks = new LockService(leases, services.changes());
+                validator,
+                system.executionContext(),
+                services.lockCommands());
+        var kv = KvService.factory(services.changes(), services.commands(), services.collections(), listings, tables);
+        var locks = new LeaseUpgrade(tables, services.changes(), kv);
         var rpcs = bind(services, kv, locks, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, live, recorder);
         var served = rpcs.stream()
@@ -181,20 +181,23 @@ public final class GrpcServer {
             if (failure != null) {
                 throw BindFailures.explained(host, settings.port(), "--grpc-port", failure);
             }
-            var reaper = new ReaperService(leases);
-            Source.tick(ReaperService.INTERVAL, ReaperService.INTERVAL, reaper)
+            var expirations = new Expirations(tables::steps);
+            Source.tick(Expirations.INTERVAL, Expirations.INTERVAL, services.partitions())
                     .via(streams.flow())
-                    .runForeach(ReaperService::tick, system);
+                    .runForeach(partitions -> expirations.tick(partitions.localLeases()), system);
+            Source.tick(ReaperService.INTERVAL, ReaperService.INTERVAL, locks)
+                    .via(streams.flow())
+                    .runForeach(LeaseUpgrade::tick, system);
             Source.tick(ListingSnapshots.INTERVAL, ListingSnapshots.INTERVAL, listings)
                     .via(streams.flow())
                     .runForeach(ListingSnapshots::tick, system);
             return new GrpcServer(
-                    rpcs, listener, binding, admission, streams, authorizer, reaper, system.executionContext());
+                    rpcs, listener, binding, admission, streams, authorizer, expirations, system.executionContext());
         });
     }
 
     private static List<Rpc> bind(
-            Services services, Function<Call, KvService> kv, LockService locks, RequestRecorder recorder) {
+            Services services, Function<Call, KvService> kv, LeaseUpgrade locks, RequestRecorder recorder) {
         Function<Call, Backup> backup = call -> new BackupService(
                 services.partitions(),
                 services.commands(),
@@ -208,7 +211,7 @@ public final class GrpcServer {
                 () -> services.routing().topology().current().getClusterId());
         return Stream.of(
                         Rpc.allOf(KvProto.getDescriptor(), Kv.class, kv, recorder),
-                        Rpc.allOf(LockProto.getDescriptor(), Locking.class, locks::forCall, recorder),
+                        Rpc.allOf(LockProto.getDescriptor(), Locking.class, locks::locking, recorder),
                         Rpc.allOf(AdminProto.getDescriptor(), Admin.class, services.admin(), recorder),
                         Rpc.allOf(BackupProto.getDescriptor(), Backup.class, backup, recorder),
                         Rpc.allOf(LoadProto.getDescriptor(), Loads.class, services.loads(), recorder),
@@ -247,9 +250,8 @@ public final class GrpcServer {
         return listener.gate();
     }
 
-    /** See {@link ReaperService#usedBytes}. */
-    public Map<String, Long> leaseBytes() {
-        return reaper.usedBytes();
+    public Expirations expirations() {
+        return expirations;
     }
 
     /** The bound address, with the actual port number if an ephemeral port was configured. */

@@ -8,9 +8,11 @@ import io.aitta.api.Routing;
 import io.aitta.api.keys.BatchService;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.Reads;
-import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
-import io.aitta.api.locks.LeaseService;
+import io.aitta.api.leases.LeaseService;
+import io.aitta.api.leases.RoutedTables;
+import io.aitta.api.locks.LeaseRecordService;
+import io.aitta.api.locks.LeaseUpgrade;
 import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
@@ -19,7 +21,6 @@ import io.aitta.api.watch.WatchService;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
-import io.aitta.platform.config.LimitSettings;
 import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.AppendResponse;
 import io.aitta.proto.v1.CloseSnapshotRequest;
@@ -30,6 +31,8 @@ import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteRangeResponse;
 import io.aitta.proto.v1.DeleteRequest;
 import io.aitta.proto.v1.DeleteResponse;
+import io.aitta.proto.v1.DescribeLeaseRequest;
+import io.aitta.proto.v1.DescribeLeaseResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExecuteResponse;
@@ -54,6 +57,8 @@ import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KeyRead;
 import io.aitta.proto.v1.KeyWrite;
 import io.aitta.proto.v1.Kv;
+import io.aitta.proto.v1.ListLeasesRequest;
+import io.aitta.proto.v1.ListLeasesResponse;
 import io.aitta.proto.v1.MultiDeleteRequest;
 import io.aitta.proto.v1.MultiDeleteResponse;
 import io.aitta.proto.v1.MultiGetRequest;
@@ -84,7 +89,6 @@ import io.aitta.proto.v1.WatchResponse;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -108,19 +112,19 @@ record KvService(
         ListingSnapshots listings,
         WatchService watches,
         ExpiryClock clock,
-        Executor threads,
+        RoutedTables tables,
         Call call)
         implements Kv {
     static Function<Call, KvService> factory(
-            PartitionAccess partitions,
             ChangeAccess changes,
             CommandService commands,
             CollectionCodec collections,
-            Routing routing,
-            LimitSettings limits,
             ListingSnapshots listings,
-            Executor threads) {
-        var validator = new RequestValidator(limits);
+            RoutedTables tables) {
+        var partitions = tables.partitions();
+        var routing = tables.routing();
+        var validator = tables.validator();
+        var limits = validator.limits();
         var clock = new ExpiryClock(partitions);
         var reads = new Reads(routing, validator, clock);
         var writes = new WriteService(partitions, routing, validator);
@@ -142,7 +146,7 @@ record KvService(
                 listings,
                 watches,
                 clock,
-                threads,
+                tables,
                 call);
     }
 
@@ -376,21 +380,46 @@ record KvService(
 
     @Override
     public CompletionStage<GrantLeaseResponse> grantLease(GrantLeaseRequest request) {
-        return leases().grant(request, call);
+        return LeaseUpgrade.isFinalized(routing)
+                ? leases().grant(request)
+                : oldLeases().grant(request, call);
     }
 
     @Override
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request) {
-        return leases().keepAlive(request, call);
+        return LeaseUpgrade.isInMeta(routing, request.getLease())
+                ? oldLeases().keepAlive(request, call)
+                : leases().keepAlive(request);
     }
 
     @Override
     public CompletionStage<RevokeLeaseResponse> revokeLease(RevokeLeaseRequest request) {
-        return leases().revoke(request, call);
+        return LeaseUpgrade.isInMeta(routing, request.getLease())
+                ? oldLeases().revoke(request, call)
+                : leases().revoke(request);
+    }
+
+    @Override
+    public CompletionStage<RevokeLeaseResponse> endLease(RevokeLeaseRequest request) {
+        return leases().end(request);
+    }
+
+    @Override
+    public CompletionStage<ListLeasesResponse> listLeases(ListLeasesRequest request) {
+        return leases().list(request);
+    }
+
+    @Override
+    public CompletionStage<DescribeLeaseResponse> describeLease(DescribeLeaseRequest request) {
+        return leases().describe(request);
     }
 
     private LeaseService leases() {
-        return new LeaseService(sameCall -> this, partitions, routing, writes.validator(), threads);
+        return new LeaseService(tables, call);
+    }
+
+    private LeaseRecordService oldLeases() {
+        return new LeaseRecordService(sameCall -> this, partitions, routing, writes.validator(), tables.threads());
     }
 
     /**

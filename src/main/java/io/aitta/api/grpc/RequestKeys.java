@@ -13,6 +13,7 @@ import io.aitta.platform.security.AccessDenied;
 import io.aitta.platform.security.Principal;
 import io.aitta.platform.security.Role;
 import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.DescribeLeaseRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.KeepAliveRequest;
@@ -44,6 +45,12 @@ final class RequestKeys {
             "HashField.name",
             "CollectionElement.items",
             "GrantLeaseRequest.request_id",
+            "GrantLeaseRequest.beside",
+            "GrantLeaseRequest.holder",
+            "RenewAllRequest.leases",
+            "DescribeLeaseRequest.cursor",
+            "ListLocksRequest.cursor",
+            "DescribeLockRequest.cursor",
             "Claim.id",
             "Claim.holder",
             "ScanRequest.cursor",
@@ -60,9 +67,12 @@ final class RequestKeys {
             TransactionOperation.Scan.getDescriptor(),
             TransactionOperation.Count.getDescriptor());
 
-    /** The requests that name no key. A lease serves only the user who has taken it, so it has only that user's keys. */
+    /** The requests that name no key. A lease serves only the user who has taken it, so it has only that user's keys. A description leaves out the others. */
     private static final Set<Descriptor> WITHOUT_KEYS = Set.of(
-            GrantLeaseRequest.getDescriptor(), KeepAliveRequest.getDescriptor(), RevokeLeaseRequest.getDescriptor());
+            GrantLeaseRequest.getDescriptor(),
+            KeepAliveRequest.getDescriptor(),
+            RevokeLeaseRequest.getDescriptor(),
+            DescribeLeaseRequest.getDescriptor());
 
     private static final FieldDescriptor COMPARED_RANGE =
             Compare.getDescriptor().findFieldByNumber(Compare.RANGE_CONDITION_FIELD_NUMBER);

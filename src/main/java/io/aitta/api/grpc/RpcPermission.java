@@ -31,6 +31,7 @@ public final class RpcPermission {
     private final @Nullable RequestKeys keys;
 
     private final boolean mayFlush;
+    private final boolean keepsHolders;
 
     public RpcPermission(MethodDescriptor method) {
         var access = ProtoOptions.get(method, OptionsProto.access);
@@ -46,6 +47,7 @@ public final class RpcPermission {
         var found = access.getByKey() ? new RequestKeys(method.getInputType()) : null;
         this.keys = found != null && found.isComplete() ? found : null;
         this.mayFlush = access.getFlush();
+        this.keepsHolders = access.getKeepsHolders();
     }
 
     /** The display name of the method, such as {@code Admin/DropTable}. */
@@ -65,7 +67,12 @@ public final class RpcPermission {
     /** The table whose keys a request reads or writes, and whose quota it uses; null if it uses none. */
     @Nullable
     String tableOfKeys(Message request) {
-        return isForKeys() ? tableOf(request) : null;
+        return isForKeys() && !keepsHolders ? tableOf(request) : null;
+    }
+
+    /** Whether the method renews or frees what a client holds, and so passes before other requests. */
+    public boolean keepsHolders() {
+        return keepsHolders;
     }
 
     /** Limits a scan, count or watch to the caller's keys if that is possible. The result must still be checked. */

@@ -143,7 +143,7 @@ final class RpcRouter {
             if (rpc.method.isClientStreaming()) {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));
             }
-            ticket = admission.request();
+            ticket = rpc.permission.keepsHolders() ? admission.holderRequest() : admission.request();
             releaseIfAnonymous(rpc, ticket);
         } catch (ApiException rejection) {
             var error = rpc.method.isClientStreaming() ? rejection.afterCalls(0) : rejection;

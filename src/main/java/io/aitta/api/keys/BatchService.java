@@ -14,7 +14,9 @@ import io.aitta.api.RoutingTable;
 import io.aitta.api.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -103,7 +105,7 @@ public record BatchService(
                 continue;
             }
             places.put(entry.getKey(), places.size());
-            writes.add(write(entry, id.addTo(operation(request, i, table), entry.getKey(), 0), table));
+            writes.add(write(entry, id.addTo(operation(request, i, table, call), entry.getKey(), 0), table));
         }
         return partitions
                 .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())
@@ -132,12 +134,15 @@ public record BatchService(
     }
 
     private static Write write(KeyValue entry, byte[] operation, TableRoutes table) {
-        return entry.getLease().isEmpty()
-                ? table.write(entry.getKey(), operation)
-                : Write.toKeys(table.idOf(SlotRange.ALL), SlotRange.ALL, operation);
+        if (entry.getLease().isEmpty()) {
+            return table.write(entry.getKey(), operation);
+        }
+        int slot = KeySlots.slotOf(entry.getKey());
+        var slots = slot == LeaseIds.slotOf(entry.getLease()) ? SlotRange.of(slot) : SlotRange.ALL;
+        return Write.toKeys(table.idOf(slots), slots, operation);
     }
 
-    private byte[] operation(MultiSetRequest request, int index, TableRoutes table) {
+    private byte[] operation(MultiSetRequest request, int index, TableRoutes table, Call call) {
         KeyValue entry = request.getEntries(index);
         long timeToLive = entry.hasTimeToLiveMillis() ? entry.getTimeToLiveMillis() : table.defaultTimeToLiveMillis();
         var stamp = RequestValidator.stamp(request.getHeader(), index);
@@ -147,7 +152,12 @@ public record BatchService(
                     .setValue(entry.getValue())
                     .setTimeToLiveMillis(timeToLive)
                     .setLease(entry.getLease());
-            return Operations.encode(Operation.newBuilder().setSet(set).setTable(checks.settings(table)), stamp);
+            return Operations.encode(
+                    Operation.newBuilder()
+                            .setSet(set)
+                            .setTable(checks.settings(table).toBuilder()
+                                    .setUser(call.context().user())),
+                    stamp);
         } else if (!entry.hasCollection()) {
             return Operations.set(entry.getKey(), entry.getValue(), timeToLive, stamp);
         }
@@ -376,6 +386,7 @@ public record BatchService(
                     .setValue(UnsafeByteOperations.unsafeWrap(value.bytes()))
                     .setVersion(value.version());
             expiryClock.remainingMillis(value.expiresAtMillis()).ifPresent(read::setRemainingMillis);
+            read.setLease(LeaseIds.idIn(value.lease()));
             return read.build();
         }
 

@@ -4,20 +4,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import io.aitta.api.ApiException;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.HexFormat;
-import java.util.regex.Pattern;
 
 /**
- * The id of a lease: in hexadecimal, 8 random bytes, 4 with the duration, and 4 of a hash of those and of the user's name. So any node
- * can tell whose lease it is, and a user who has learned the id of another's lease can neither keep, fill nor revoke it.
+ * The id of a lease in a request: see {@link LeaseIds}. One from before cluster version 8 has, in hexadecimal, 8 random bytes, 4 with the
+ * duration, and 4 of a hash of those and of the user's name, because its row does not say whose it is.
  */
 public record LeaseId(String text) {
-    private static final Pattern TEXT = Pattern.compile("[0-9a-f]{32}");
     private static final HexFormat HEX = HexFormat.of();
-    private static final int MILLIS_AT = 16;
     private static final int USER_AT = 24;
 
+    /** An id in the form before cluster version 8. */
     public static LeaseId of(long random, int millis, String user) {
         String start = HEX.toHexDigits(random) + HEX.toHexDigits(millis);
         return new LeaseId(start + hashOf(start, user));
@@ -25,26 +24,37 @@ public record LeaseId(String text) {
 
     /** @throws ApiException if the text is not an id */
     public static LeaseId parse(String text, String field) {
-        if (!isValid(text)) {
+        if (!LeaseIds.isValid(text)) {
             throw ApiException.inField(
-                    ErrorReason.BAD_LEASE, field, "a lease has the 32 hexadecimal digits that GrantLease has returned");
+                    ErrorReason.BAD_LEASE, field, "a lease has the hexadecimal digits that GrantLease has returned");
         }
         return new LeaseId(text);
-    }
-
-    public static boolean isValid(String text) {
-        return TEXT.matcher(text).matches();
     }
 
     private static String hashOf(String start, String user) {
         return HEX.toHexDigits(Hashing.sha256().hashString(start + user, UTF_8).asInt());
     }
 
-    public long millis() {
-        return HexFormat.fromHexDigitsToLong(text, MILLIS_AT, USER_AT);
+    /** False if the id itself shows that the lease is another user's. Otherwise its partition decides. */
+    public boolean mayBeOf(String user) {
+        return !LeaseIds.isOld(text) || text.endsWith(hashOf(text.substring(0, USER_AT), user));
     }
 
-    public boolean isOf(String user) {
-        return text.endsWith(hashOf(text.substring(0, USER_AT), user));
+    /**
+     * Returns the text.
+     *
+     * @throws ApiException unless the lease {@link #mayBeOf} the user
+     */
+    public String requireOf(String user) {
+        if (!mayBeOf(user)) {
+            throw ofAnotherUser();
+        }
+        return text;
+    }
+
+    public static ApiException ofAnotherUser() {
+        return ApiException.of(
+                ErrorReason.PERMISSION_DENIED,
+                "the lease is another user's. An administrator of the table can end it, with 'aitta lease revoke' or EndLease");
     }
 }

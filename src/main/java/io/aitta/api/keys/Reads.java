@@ -8,6 +8,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.TableRoutes;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.types.Value;
 import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExistsResponse;
@@ -91,6 +92,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
             }
             response.setFound(true)
                     .setValue(UnsafeByteOperations.unsafeWrap(value.bytes()))
+                    .setLease(LeaseIds.idIn(value.lease()))
                     .setVersion(value.version());
             expiryClock.remainingMillis(value.expiresAtMillis()).ifPresent(response::setRemainingMillis);
         });
@@ -100,7 +102,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
     private TimeToLiveResponse timeToLiveResponse(ResponseHeader header, Optional<Value> found) {
         var response = TimeToLiveResponse.newBuilder().setHeader(header);
         found.ifPresent(value -> {
-            response.setFound(true).setVersion(value.version());
+            response.setFound(true).setVersion(value.version()).setLease(LeaseIds.idIn(value.lease()));
             expiryClock.remainingMillis(value.expiresAtMillis()).ifPresent(response::setRemainingMillis);
         });
         return response.build();

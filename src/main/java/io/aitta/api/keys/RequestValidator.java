@@ -9,7 +9,7 @@ import io.aitta.api.TableRoutes;
 import io.aitta.api.TableSnapshot;
 import io.aitta.common.Feature;
 import io.aitta.common.Names;
-import io.aitta.kv.LeaseMembers;
+import io.aitta.kv.leases.LeaseMembers;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.platform.config.LimitSettings;
@@ -103,7 +103,7 @@ public record RequestValidator(LimitSettings limits) {
         if (id.isEmpty()) {
             return;
         }
-        if (!LeaseId.parse(id, field).isOf(call.context().user())) {
+        if (!LeaseId.parse(id, field).mayBeOf(call.context().user())) {
             throw ApiException.inField(ErrorReason.LEASE_NOT_FOUND, field, LeaseMembers.NOT_FOUND);
         }
     }

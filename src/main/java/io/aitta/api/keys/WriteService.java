@@ -21,6 +21,7 @@ import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ResponseHeader;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
@@ -48,10 +49,14 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var header = write.header(request);
         var keys = write.keys(request);
         var operation = write.operation(request).setTable(validator.settings(table));
-        // Most writes that attach a key need the coordinator. The others go there too, because a stream waits
-        // whenever its writes change between the coordinator and a partition. The lease's own key is the last one.
+        // The key of a lease is the last one.
         boolean attachesKey = keys.size() > 1 && LeaseKeys.contains(keys.getLast());
-        var slots = attachesKey || Operations.hasWideRange(operation) ? SlotRange.ALL : KeySlots.of(keys);
+        if (attachesKey) {
+            operation.getTableBuilder().setUser(call.context().user());
+        }
+        var slots = Operations.hasWideRange(operation)
+                ? SlotRange.ALL
+                : attachesKey ? slotsOfAttaching(keys, call) : KeySlots.of(keys);
         if (!Operations.onlyReads(operation)) {
             IdempotencyKey.of(request, header, call).addTo(operation, keys.get(0));
         }
@@ -76,6 +81,15 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
                     .send(partitions, call);
         }
         return asWrite.send(partitions, call);
+    }
+
+    /**
+     * Unless the lease is beside its keys, most such writes need the coordinator. In a stream the others go there too, because a stream waits
+     * whenever its writes change between the coordinator and a partition.
+     */
+    private static SlotRange slotsOfAttaching(List<ByteString> keys, Call call) {
+        SlotRange slots = KeySlots.of(keys);
+        return slots.first() != slots.last() && call.isInStream() ? SlotRange.ALL : slots;
     }
 
     private record Checks(RequestValidator validator, TableRoutes table, Call call) implements GrpcWrite.Checks {

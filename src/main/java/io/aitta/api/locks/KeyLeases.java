@@ -5,8 +5,9 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.keys.LeaseId;
+import io.aitta.api.leases.LeaseSteps;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.LeaseMembers;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.LeaseOutcome;
@@ -41,9 +42,6 @@ public record KeyLeases(Environment environment) {
     /** The holder in the record of a lease that has ended. The record of a live one has none. */
     private static final String ENDED = "ended";
 
-    /** If the keys of a lease are too large for one operation, the next one deletes this many times fewer. */
-    private static final int SHRINK_FACTOR = 16;
-
     /** The tables of the cluster. */
     public interface Environment {
         /** Runs a transaction in its table, which may be {@code _meta}. */
@@ -61,7 +59,10 @@ public record KeyLeases(Environment environment) {
 
     private static Claim alive(LockKeys keys) {
         var id = new LeaseId(LeaseKeys.idIn(keys.key()));
-        return Claim.newBuilder().setId(id.text()).setLeaseMillis(id.millis()).build();
+        return Claim.newBuilder()
+                .setId(id.text())
+                .setLeaseMillis(LeaseIds.millisOfOld(id.text()))
+                .build();
     }
 
     private static Claim ended(LockKeys keys) {
@@ -193,41 +194,8 @@ public record KeyLeases(Environment environment) {
     private CompletionStage<Void> deleteKeys(LockKeys keys) {
         return environment
                 .run(keys.table(), operationOn(keys).setClose(true).build())
-                .thenCompose(closed -> closed.getVersion() == 0
-                        ? completedFuture(null)
-                        : deleteKeys(keys, closed.getVersion(), closed.getKeysList(), closed.getKeysCount()));
-    }
-
-    /**
-     * Deletes all keys at once if that is possible. It may not be, as when their values have grown since they were attached. They are
-     * then deleted in parts, rather than never.
-     */
-    private CompletionStage<Void> deleteKeys(LockKeys keys, long version, List<ByteString> rest, int limit) {
-        int count = Math.min(limit, rest.size());
-        var deletion = LeaseOperation.Deletion.newBuilder()
-                .addAllKeys(rest.subList(0, count))
-                .setVersion(version)
-                .setIsLast(count == rest.size());
-        return environment
-                .run(keys.table(), operationOn(keys).setDelete(deletion).build())
-                .<CompletionStage<Void>>handle((outcome, failure) -> {
-                    if (failure != null) {
-                        ApiException error = ApiException.of(failure);
-                        boolean isTooMuch = error.reason() == ErrorReason.REQUEST_TOO_LARGE
-                                || error.reason() == ErrorReason.REQUEST_TOO_SLOW;
-                        if (!isTooMuch || count <= 1) {
-                            throw error;
-                        }
-                        return deleteKeys(keys, version, rest, Math.ceilDiv(count, SHRINK_FACTOR));
-                    } else if (outcome.getVersion() == 0) {
-                        return completedFuture(null);
-                    } else if (outcome.getVersion() != version || deletion.getIsLast()) {
-                        throw ApiException.of(
-                                ErrorReason.OVERLOADED, "the table was restored while the lease was ending; try again");
-                    }
-                    return deleteKeys(keys, version, rest.subList(count, rest.size()), limit);
-                })
-                .thenCompose(next -> next);
+                .thenCompose(closed -> LeaseSteps.deleteKeys(
+                        step -> environment.run(keys.table(), step.build()), LeaseKeys.idIn(keys.key()), closed));
     }
 
     /**

@@ -5,9 +5,8 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.keys.LeaseId;
+import io.aitta.api.leases.LeaseService;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.Claim;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayList;
@@ -23,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * measures a lease from the time at which it first saw the record's version, so a restart makes a lease longer, and never shorter.
  *
  * <p>A forced recovery or a failover loses the lease records. The reapers then store how much time has passed since. Until that
- * exceeds its lease, {@link LockWaiters} grants no lock, and no key of a lease is deleted.
+ * exceeds its lease, {@link RecordWaiters} grants no lock, and no key of a lease is deleted.
  *
  * <p>Deterministic, and not thread-safe.
  */
@@ -37,7 +36,7 @@ public final class LeaseReaper {
     /** After this time, a table that the node does not know has been dropped, and is not just newer than the node's topology. */
     private static final long DROPPED_NANOS = SECONDS.toNanos(60);
 
-    private static final ByteString RECOVERY_AGES = LockKeys.LEASES.concat(ByteString.copyFromUtf8("/since-recovery-"));
+    static final ByteString RECOVERY_AGES = LockKeys.LEASES.concat(ByteString.copyFromUtf8("/since-recovery-"));
 
     private record Seen(long version, long nanos) {}
 
@@ -99,7 +98,7 @@ public final class LeaseReaper {
             }
         }
         seen = stillSeen;
-        if (ageMillis < LeaseService.MAX_LEASE_MILLIS) {
+        if (ageMillis < LeaseService.MAX_MILLIS) {
             writes.add(storeAge(recoveries, ageMillis, nowNanos, locks));
         }
         return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new));
@@ -109,7 +108,7 @@ public final class LeaseReaper {
     private record Unchanged(LockKeys keys, Claim claim, long version, long nanos) {
         /** A lock of release 0.6.0 can have any name, and that must not stop the reaper. */
         private boolean isOfLock() {
-            return !(LeaseKeys.contains(keys.key()) && LeaseId.isValid(LeaseKeys.idIn(keys.key())));
+            return !keys.isOfLease();
         }
 
         boolean isDue(long millisSinceRecovery) {

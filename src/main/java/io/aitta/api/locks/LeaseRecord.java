@@ -5,11 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
-import io.aitta.storage.rocksdb.ReplicaStore.Row;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * The transactions that create and remove the lease record of a lock, or of a lease of keys. Each also counts the bytes of all records of the
@@ -79,15 +75,6 @@ record LeaseRecord(LockKeys lock) {
                 .addCompares(LockKeys.hasValue(usedBytesKey, ByteString.copyFromUtf8("0")))
                 .addThenOperations(LockKeys.delete(usedBytesKey))
                 .build();
-    }
-
-    /** The counts of bytes among these rows of {@code _meta}, by table. */
-    static Map<String, Long> usedBytesIn(List<Row> rows) {
-        return rows.stream()
-                .filter(row -> row.key().startsWith(USED_BYTES))
-                .collect(Collectors.toUnmodifiableMap(
-                        row -> row.key().substring(USED_BYTES.size()).toStringUtf8(),
-                        row -> numberIn(ByteString.copyFrom(row.value().bytes()))));
     }
 
     /** @param value of a count of bytes or an age; empty if its key is missing */

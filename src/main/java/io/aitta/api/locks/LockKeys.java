@@ -4,6 +4,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.leases.ClaimText;
+import io.aitta.kv.rows.LeaseIds;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -13,12 +16,9 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResult;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
-import java.util.regex.Pattern;
 
 /** The keys of one lock, and the operations on a key that has the holder's claim. */
 public record LockKeys(String table, ByteString key) {
-    /** The claim is text, so that {@code aitta get} shows who holds the lock. */
-    private static final Pattern CLAIM = Pattern.compile("(?s)lock (\\S+) (\\d{1,12})ms (.*)");
 
     /** The prefix of the lease records in {@code _meta}. Its hash tag lets a scan find them with one seek. */
     public static final ByteString LEASES = ByteString.copyFromUtf8("{leases}");
@@ -28,6 +28,12 @@ public record LockKeys(String table, ByteString key) {
         return new LockKeys(
                 PartitionId.META.table(),
                 LEASES.concat(ByteString.copyFromUtf8(table + "/")).concat(key));
+    }
+
+    boolean isOfLease() {
+        return LeaseKeys.OLD.contains(key)
+                && LeaseIds.isValid(LeaseKeys.idIn(key))
+                && LeaseIds.isOld(LeaseKeys.idIn(key));
     }
 
     /** The inverse of {@link #lease}. */
@@ -47,21 +53,12 @@ public record LockKeys(String table, ByteString key) {
     }
 
     static ByteString textOf(Claim claim) {
-        return ByteString.copyFromUtf8(
-                "lock " + claim.getId() + " " + claim.getLeaseMillis() + "ms " + claim.getHolder());
+        return ClaimText.of(claim);
     }
 
     /** @throws ApiException if the key holds other data, which a lock must not overwrite */
     static Claim claimIn(ByteString value) {
-        var parts = CLAIM.matcher(value.toStringUtf8());
-        if (!parts.matches()) {
-            throw ApiException.of(ErrorReason.WRONG_TYPE, "the key holds a value that is not a lock");
-        }
-        return Claim.newBuilder()
-                .setId(parts.group(1))
-                .setLeaseMillis(Long.parseLong(parts.group(2)))
-                .setHolder(parts.group(3))
-                .build();
+        return ClaimText.parse(value).orElseThrow(() -> ApiException.of(ErrorReason.WRONG_TYPE, ClaimText.NOT_A_LOCK));
     }
 
     /** @param read the result of a {@link #get} */

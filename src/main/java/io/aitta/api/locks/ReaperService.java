@@ -20,7 +20,6 @@ import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -37,8 +36,6 @@ public final class ReaperService {
     /** How often {@link #tick} must be called. */
     public static final Duration INTERVAL = Duration.ofSeconds(1);
 
-    public static final long MAX_TABLE_BYTES = LeaseRecord.MAX_TABLE_BYTES;
-
     private static final Logger LOG = LoggerFactory.getLogger(ReaperService.class);
 
     /** For each step. It covers the election of a primary, and the end of a lease with the most keys. */
@@ -48,13 +45,12 @@ public final class ReaperService {
     private static final int PAGE_BYTES = 1 << 20;
 
     private static final Selection RECORDS = Selection.of(KeySpan.ofPrefix(LockKeys.LEASES));
-    private static final Selection LEASES =
-            new Selection(LeaseKeys.SPAN, LeaseKeys.SPAN.slots(), Selection.Mode.LEASES);
+    private static final Selection LEASES = new Selection(LeaseKeys.OLD, LeaseKeys.OLD.slots(), Selection.Mode.LEASES);
 
     /** Changes with each event that can separate a table's leases from their records. */
     private record History(String table, long tableEpoch, int recoveries, int recoveriesOfMeta) {}
 
-    private final LeaseService service;
+    private final LeaseRecordService service;
     private final KeyLeases keyLeases;
 
     /** Only the pass in progress uses it. */
@@ -69,9 +65,7 @@ public final class ReaperService {
     /** An index at which {@code _meta} had no lease records. While it stays there, a pass needs no scan. */
     private volatile long idleIndex = -1;
 
-    private volatile Map<String, Long> usedBytes = Map.of();
-
-    public ReaperService(LeaseService service) {
+    public ReaperService(LeaseRecordService service) {
         this.service = service;
         keyLeases = service.keyLeases(ReaperService::newCall);
     }
@@ -80,19 +74,11 @@ public final class ReaperService {
         return Call.ofOtherPort(System.nanoTime() + DEADLINE.toNanos());
     }
 
-    /**
-     * The size of each table's lease records in the last pass, which {@link #MAX_TABLE_BYTES} limits. Empty on a node without a
-     * replica of {@code _meta}.
-     */
-    public Map<String, Long> usedBytes() {
-        return usedBytes;
-    }
-
     /** Begins what is due. Does not block. */
     public void tick() {
         long index = service.partitions().localAppliedIndex(PartitionId.META);
         if (index < 0) {
-            usedBytes = Map.of();
+
             return;
         }
         if (index != idleIndex && isReaping.compareAndSet(false, true)) {
@@ -111,7 +97,7 @@ public final class ReaperService {
                         rows -> {
                             int recoveries = service.recoveries();
                             idleIndex = rows.isEmpty() && recoveries == 0 ? index : -1;
-                            usedBytes = LeaseRecord.usedBytesIn(rows);
+
                             return reaper.reap(rows, System.nanoTime(), recoveries, leases, keyLeases);
                         },
                         service.threads())
@@ -162,6 +148,11 @@ public final class ReaperService {
                     }
                     return done;
                 });
+    }
+
+    /** All lease records, as of now. */
+    CompletionStage<List<Row>> records() {
+        return scan(PartitionId.META, RECORDS, ReadLevel.STRONG, null, new ArrayList<>());
     }
 
     /** Adds the rest of a selection to {@code rows}. */

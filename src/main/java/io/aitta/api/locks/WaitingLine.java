@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 
 /**
  * The queue of a lock. It is stored as its history, with one line for each change, so that nodes can append changes without
- * conflicts. Each waiter has an <em>owner</em>: the {@link LockWaiters} of the node that serves the waiter's call.
+ * conflicts. Each waiter has an <em>owner</em>: the {@link RecordWaiters} of the node that serves the waiter's call.
  *
  * <pre>
  * + ID OWNER    the waiter joins at the end; if it is in the queue already, it keeps its place and gets this owner

@@ -10,6 +10,7 @@ import io.aitta.api.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.RangeDigest;
 import io.aitta.kv.rows.Selection.Mode;
 import io.aitta.kv.types.CollectionCodec;
@@ -183,6 +184,7 @@ public record ScanService(
         private ScanEntry entry(Row row) {
             var entry = row.value().toScanEntry(row.key(), collections.length(row.value()));
             expiryClock.remainingMillis(row.value().expiresAtMillis()).ifPresent(entry::setRemainingMillis);
+            entry.setLease(LeaseIds.idIn(row.value().lease()));
             return entry.build();
         }
 

@@ -133,6 +133,7 @@ final class WatchEvents {
                 .setValue(change.getValue())
                 .setVersion(change.getVersion())
                 .setLease(form == Form.STORED_ROWS ? change.getLease() : 0)
+                .setLeaseEnded(form != Form.STORED_ROWS && change.getLeaseEnded())
                 .setTo(change.getTo())
                 .setFirstSlot(change.getSlots().getFirst())
                 .setLastSlot(change.getSlots().getLast())

@@ -48,6 +48,9 @@ public final class ApplyStates {
             if (change.getFieldCount() > 0 || RowLayout.deletesAllKeys(change)) {
                 state.setMayHoldCollections(change.getFieldCount() > 0);
             }
+            if (change.getFieldCount() > 0 && LeaseKeys.contains(change.getKey())) {
+                state.setMayHoldLeases(true);
+            }
         }
         following.ifPresentOrElse(state::setFollowing, state::clearFollowing);
         if (effects.hasLocks()) {
@@ -88,7 +91,8 @@ public final class ApplyStates {
         }
         if (!effects.getRun().isEmpty()) {
             state.setLastRunIndex(state.getAppliedIndex())
-                    .setMayHoldCollections(effects.getLoad().getHasCollections());
+                    .setMayHoldCollections(effects.getLoad().getHasCollections())
+                    .setMayHoldLeases(effects.getLoad().getHasCollections());
         }
     }
 

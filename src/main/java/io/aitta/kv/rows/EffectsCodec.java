@@ -131,6 +131,7 @@ public final class EffectsCodec {
                 .clearDroppedBuckets()
                 .clearDroppedKeys()
                 .clearKeepsRequests()
+                .clearSparesLeases()
                 .clearDropsAllFields();
         return (change.getKind() == Change.Kind.EXPIRY_CHANGED ? visible.clearValue() : visible).build();
     }

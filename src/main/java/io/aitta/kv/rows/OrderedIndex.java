@@ -53,7 +53,7 @@ public final class OrderedIndex {
             // Only ranges that are dropped from buckets need a range tombstone here. Other deletions have a tombstone
             // for each key, which is copied below, or one range tombstone for the whole partition.
             if (change.getDroppedBucketsCount() > 0) {
-                delete(new KeySpan(change.getKey(), change.getTo()), LeaseKeys.sparedBy(rows));
+                delete(new KeySpan(change.getKey(), change.getTo()), LeaseKeys.sparedBy(change, rows));
             }
         }
         for (byte[] key : List.copyOf(rows.rows().keySet())) {

@@ -118,7 +118,7 @@ public final class RowLayout {
         switch (change.getKind()) {
             case SET, EXPIRY_CHANGED, FIELDS_CHANGED -> writeValue(change, rows);
             case DELETE, EXPIRED -> rows.delete(value(key));
-            case RANGE_DELETED -> deleteSpan(change, LeaseKeys.sparedBy(rows));
+            case RANGE_DELETED -> deleteSpan(change, LeaseKeys.sparedBy(change, rows));
             case KIND_UNSPECIFIED, UNRECOGNIZED -> RequestRows.write(change, rows);
         }
     }

@@ -314,6 +314,16 @@ public abstract class KeySpace {
         throw new IllegalStateException("a read has tried to attach a key to a lease");
     }
 
+    /** Like {@link #put}, but the key keeps the lease that it has. */
+    public void putKeepingLease(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
+        throw new IllegalStateException("a read has tried to set a key");
+    }
+
+    /** Like {@link #delete}, for a key that goes with its lease. Only on the primary. */
+    public void deleteLeased(ByteString key) {
+        throw new IllegalStateException("a read has tried to end a lease");
+    }
+
     /** Completes and logs a change of {@code Elements}. */
     public abstract void putCollection(Change.Builder change);
 

@@ -1,5 +1,11 @@
 package io.aitta.partition.load;
 
+import io.aitta.common.Feature;
+import io.aitta.proto.record.v1.Holders;
+import com.google.common.collect.Iterables;
+import io.aitta.kv.rows.LeaseIds;
+import io.aitta.topology.LockPauses;
+import io.aitta.common.SlotRange;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.common.base.Throwables;
@@ -101,13 +107,21 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
         }
         List<PartitionInfo> old = now.partitionsOf(load.name());
         var calls = calls();
+        // A merge copies the leases and mutexes as they are.
+        var all = Seal.newBuilder()
+                .setAllEpoch(load.switchEpoch())
+                .setReportsHolders(!load.isMerge() && Feature.LEASE_TIMERS.isEnabledAt(now.clusterVersion()));
         return requireEmptyIfNeeded(load, old, calls)
-                .thenCompose(empty -> seal(old, Seal.newBuilder().setAllEpoch(load.switchEpoch()), calls))
-                .thenCompose(highest -> open(load, highest, calls))
-                .thenCompose(opened -> submit(command().setCommitSwitch(load.switchEpoch())))
+                .thenCompose(empty -> seal(old, all, calls))
+                .thenCompose(sealed -> open(load, sealed, all.getReportsHolders(), calls)
+                        .thenCompose(opened -> submit(withMutexesOf(sealed, command().setCommitSwitch(load.switchEpoch())))))
                 .exceptionallyCompose(failure -> abort(load)
                         .handle((aborted, alsoFailed) -> failure)
                         .thenCompose(CompletableFuture::failedFuture));
+    }
+
+    static LoadCommand.Builder withMutexesOf(Sealed sealed, LoadCommand.Builder command) {
+        return sealed.hasHolders() ? command.setHolders(LockPauses.fewer(sealed.getHolders())) : command;
     }
 
     private CompletionStage<Sealed> seal(List<PartitionInfo> old, Seal.Builder seal, LoadCalls calls) {
@@ -156,7 +170,7 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                 });
     }
 
-    private CompletionStage<?> open(LoadInfo load, Sealed old, LoadCalls calls) {
+    private CompletionStage<?> open(LoadInfo load, Sealed old, boolean endsOtherLeases, LoadCalls calls) {
         if (old.getRevision() >= load.version()) {
             throw new LoadFailure(
                     ErrorReason.LOAD_CONFLICT,
@@ -174,10 +188,14 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                     .addAllArguments(command.getArgumentsList());
         }
         return CompletableFuture.allOf(load.partitions().stream()
-                .map(partition -> calls.send(
-                                partition.id(), Operation.newBuilder().setOpen(open))
+                .map(partition -> calls.send(partition.id(), Operation.newBuilder().setOpen(endsOtherLeases ? open.setAlive(leasesIn(partition.slots(), old)) : open))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
+    }
+
+    private static Holders.Builder leasesIn(SlotRange slots, Sealed old) {
+        return Holders.newBuilder()
+                .addAllLeases(Iterables.filter(old.getHolders().getLeasesList(), tag -> slots.contains(LeaseIds.slotOf(tag))));
     }
 
     /** Has a deadline of its own, because the attempt may have failed for lack of time. */

@@ -37,7 +37,7 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
                 .thenApply(reply -> outcomeOf(reply).getLoad());
     }
 
-    /** Seals all slots of the old generation, however it is split meanwhile. Returns the highest revision and times of its partitions. */
+    /** Seals all slots of the old generation, however it is split meanwhile. Returns the highest revision and times of its partitions, and all their holders. */
     CompletionStage<Sealed> seal(List<PartitionInfo> old, Seal.Builder seal) {
         byte[] operation = Operations.encode(Operation.newBuilder().setSeal(seal), null);
         var writes = old.stream()
@@ -49,6 +49,9 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
                     var highest = Sealed.newBuilder();
                     for (var response : responses) {
                         var sealed = outcomeOf(response.reply()).getSealed();
+                        if (sealed.hasHolders()) {
+                            highest.mergeHolders(sealed.getHolders());
+                        }
                         highest.setRevision(Math.max(highest.getRevision(), sealed.getRevision()))
                                 .setSessionFloorMillis(
                                         Math.max(highest.getSessionFloorMillis(), sealed.getSessionFloorMillis()))

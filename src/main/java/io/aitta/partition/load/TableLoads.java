@@ -210,6 +210,19 @@ public record TableLoads(
                 .seal(topology.partitionsOf(merge.name()), Seal.newBuilder().setWritesEpoch(merge.generation()));
     }
 
+    /**
+     * Seals the table of a drop against all requests, so that no lock can be granted or renewed.
+     *
+     * @return the command that drops the table, and pauses the locks that are held
+     */
+    public static CompletionStage<LoadCommand> sealForDrop(
+            PartitionAccess partitions, Topology topology, LoadInfo drop, long switchEpoch, long deadlineNanos) {
+        var command = LoadCommand.newBuilder().setTable(drop.name()).setGeneration(drop.generation()).setDrop(switchEpoch);
+        return new LoadCalls(partitions, deadlineNanos)
+                .seal(topology.partitionsOf(drop.name()), Seal.newBuilder().setAllEpoch(switchEpoch).setReportsHolders(true))
+                .thenApply(sealed -> GenerationSwitch.withMutexesOf(sealed, command).build());
+    }
+
     private static ByteString firstRowOf(SlotRange slots) {
         return ByteString.copyFrom(RowLayout.start(slots.firstBucket(), RowLayout.FIELD));
     }

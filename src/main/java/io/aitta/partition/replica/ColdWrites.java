@@ -5,6 +5,7 @@ import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Trial;
 import io.aitta.kv.Trials;
+import io.aitta.kv.leases.StoredTimers;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
@@ -271,6 +272,12 @@ final class ColdWrites implements Deferral {
     private boolean readSessions() {
         return local.callStore(() -> {
             RowLayout.visitSessions(local.store().rows(), local.slots(), (key, row) -> {});
+            // A new evaluator reads these too.
+            StoredTimers.visit(
+                    local.store().rows(),
+                    local.slots(),
+                    local.store().applyState().getMayHoldLeases(),
+                    (key, row) -> {});
             return true;
         });
     }

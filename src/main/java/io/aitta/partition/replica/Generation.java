@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Seals;
+import io.aitta.kv.leases.LeaseRules;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SealLevel;
@@ -14,14 +15,16 @@ record Generation(
         BooleanSupplier isHidden,
         BooleanSupplier isReplaced,
         LongPredicate isSealWithdrawn,
-        LongPredicate isFirstSplitWithdrawn) {
+        LongPredicate isFirstSplitWithdrawn,
+        LeaseRules leases) {
     static Generation of(PartitionId id, Placements placements) {
         return new Generation(
                 placements.beginsWithLoad(id),
                 () -> placements.isHidden(id),
                 () -> placements.isReplaced(id),
                 epoch -> placements.isSealWithdrawn(id, epoch),
-                epoch -> placements.isFirstSplitWithdrawn(id, epoch));
+                epoch -> placements.isFirstSplitWithdrawn(id, epoch),
+                placements.leaseRulesOf(id));
     }
 
     SealLevel sealLevelOf(ApplyStateRecord state) {

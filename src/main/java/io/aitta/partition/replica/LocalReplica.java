@@ -6,6 +6,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.EventOptions;
 import io.aitta.kv.Trials;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.binlog.LogCache;
@@ -203,6 +204,18 @@ public final class LocalReplica implements SnapshotSource {
 
     public ReadGate reads() {
         return reads;
+    }
+
+    /**
+     * The timers of the partition's leases, if this replica is its primary and has some. They come with a primary's first write, so this
+     * method sends one if they are missing.
+     */
+    public Optional<LeaseTimers> leaseTimers() {
+        var timers = reads.leases;
+        if (timers == null && isPrimary() && store.applyState().getMayHoldLeases() && acceptsWrites()) {
+            actor.tell(ProposerContext.emptyWrite(nowNanos()));
+        }
+        return Optional.ofNullable(timers).filter(found -> !found.isEmpty());
     }
 
     public ReplicaProgress progress() {

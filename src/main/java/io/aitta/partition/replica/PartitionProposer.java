@@ -258,6 +258,7 @@ class PartitionProposer implements Proposer {
     @Override
     public void close() {
         if (evaluator != null) {
+            local.reads().leases = null;
             evaluator.close();
         }
     }
@@ -302,6 +303,8 @@ class PartitionProposer implements Proposer {
             evaluator = new Evaluator(store.rows(), store.applyState(), context.settingsFor(status));
             evaluator.withdrawSeals(local.generation.isSealWithdrawn());
             evaluator.withdrawFirstSplits(local.generation.isFirstSplitWithdrawn());
+            evaluator.leases().obey(local.generation.leases());
+            local.reads().leases = evaluator.leases();
         }
         term = status.term();
         return evaluator;

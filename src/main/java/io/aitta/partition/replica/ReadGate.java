@@ -12,6 +12,8 @@ import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.ReadTime;
 import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WatermarkCheck;
+import io.aitta.kv.leases.LeaseReads;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
@@ -85,6 +87,9 @@ public final class ReadGate {
 
     final AppliedRemovals removals;
     final ReplicaCost cost;
+
+    /** Those of the primary's evaluator; null while there is none. */
+    volatile @Nullable LeaseTimers leases;
 
     private final NodeId self;
     private final PartitionId id;
@@ -207,7 +212,7 @@ public final class ReadGate {
     }
 
     private Optional<Result> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
-        if (Iterables.all(gets, Queries::needsOnlyValue)) {
+        if (Iterables.all(gets, get -> Queries.needsOnlyValue(get) || Queries.onlyRenews(get))) {
             return read(gets, level);
         }
         if (!commandPermits.tryAcquire()) {
@@ -312,11 +317,27 @@ public final class ReadGate {
     }
 
     private Result readApplied(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
-        if (gets.size() != 1 || !gets.get(0).hasSince()) {
+        if (!gets.isEmpty() && gets.get(0).hasLeases()) {
+            return readLeases(gets, permission, nowMillis);
+        } else if (gets.size() != 1 || !gets.get(0).hasSince()) {
             return readWatched(gets, level, permission, nowMillis);
         }
         var response = WatermarkCheck.serve(gets.get(0).getSince(), strongReads(permission, nowMillis), removals);
         return resultOf(List.of(GetOutcome.newBuilder().setSince(response).build()), permission);
+    }
+
+    /** Ignores the coordinator's locks. A transaction changes no holder, and a stuck one must not cost anybody a lease. */
+    private Result readLeases(List<GetOperation> gets, Permission permission, long nowMillis) {
+        var fromRows =
+                readFromStore(gets, ReadLevel.EVENTUAL, permission, nowMillis).outcomes();
+        long revision = store.applyState().getRevision();
+        var outcomes = new ArrayList<GetOutcome>(fromRows.size());
+        for (int i = 0; i < fromRows.size(); i++) {
+            var answer = LeaseReads.withTimers(
+                    gets.get(i).getLeases(), fromRows.get(i).getLeases(), leases, revision);
+            outcomes.add(GetOutcome.newBuilder().setLeases(answer).build());
+        }
+        return resultOf(outcomes, permission);
     }
 
     private WatermarkCheck.Source strongReads(Permission permission, long readMillis) {

@@ -9,6 +9,7 @@ import io.aitta.kv.CommandTable;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Queries;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.WorkMemory;
@@ -51,7 +52,9 @@ import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -165,6 +168,13 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public long nowMicros() {
         return clock.micros();
+    }
+
+    @Override
+    public Map<PartitionId, LeaseTimers> localLeases() {
+        var found = new LinkedHashMap<PartitionId, LeaseTimers>();
+        replicas.all().forEach(local -> local.leaseTimers().ifPresent(timers -> found.put(local.id(), timers)));
+        return found;
     }
 
     @Override

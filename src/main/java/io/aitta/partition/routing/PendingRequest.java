@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Queries;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.GetReply;
@@ -180,7 +181,9 @@ abstract class PendingRequest {
         /** A script may be slow, so plain reads do not wait behind one. A large transaction fills a message by itself. */
         private static boolean mayShareMessage(GetOperation one, GetOperation other) {
             return one.hasAttempt() == other.hasAttempt()
-                    && (!one.hasAttempt()
+                    && one.hasLeases() == other.hasLeases()
+                    && Queries.onlyRenews(one) == Queries.onlyRenews(other)
+                    && (!one.hasAttempt() && !one.hasLeases()
                             || Math.max(one.getSerializedSize(), other.getSerializedSize())
                                     <= MAX_MERGED_ATTEMPT_BYTES);
         }

@@ -92,6 +92,7 @@ public final class Reconciler {
     private final Settings settings;
     private final NodeUptimes times = new NodeUptimes();
     private final MaintenanceTimers maintenance = new MaintenanceTimers();
+    private final PauseTimers lockPauses = new PauseTimers();
     private final PendingCommands commands = new PendingCommands();
     private final MoveBacklog backlog;
     private final MoveDriver driver;
@@ -156,6 +157,7 @@ public final class Reconciler {
             long wallMillis) {
         returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, repairAfterNanos));
         maintenance.update(topology, nowNanos, wallMillis);
+        lockPauses.update(topology, nowNanos);
         var now = new ReconcileContext(topology, times, usage.disks(), usage.indexes(), reports, commands, nowNanos);
         backlog.refresh(now, usage);
         driver.decide(now);
@@ -171,7 +173,7 @@ public final class Reconciler {
         Set<PartitionId> watch = watch(topology);
         long wakeAt = Math.min(
                 wakeAt(topology, usage, !watch.isEmpty(), nowNanos),
-                Math.max(nowNanos + POLL_NANOS, maintenance.nextEndNanos()));
+                Math.max(nowNanos + POLL_NANOS, Math.min(maintenance.nextEndNanos(), lockPauses.nextEndNanos())));
         return new Actions(
                 writes,
                 commands.take(nowNanos),
@@ -208,6 +210,10 @@ public final class Reconciler {
         var over = maintenance.over(now.nowNanos());
         if (!over.isEmpty()) {
             writes.add(new TopologyCommand.ExpireMaintenance(over));
+        }
+        var resumed = lockPauses.over(now.nowNanos());
+        if (!resumed.isEmpty()) {
+            writes.add(new TopologyCommand.EndLockPauses(resumed));
         }
         last = Optional.of(topology);
         returnedNodes.clear();

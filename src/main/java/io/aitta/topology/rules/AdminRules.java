@@ -41,6 +41,7 @@ public final class AdminRules {
         BackupRules.addTo(this);
         LoadRules.addTo(this);
         SettingRules.addTo(this);
+        LockRules.addTo(this);
     }
 
     <R extends Message> void add(Class<R> type, Rule<R> rule) {

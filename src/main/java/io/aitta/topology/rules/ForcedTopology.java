@@ -13,6 +13,7 @@ import io.aitta.proto.v1.Node;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
+import io.aitta.topology.LockPauses;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -115,6 +116,11 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         }
         TopologyBuilder next = withoutOtherNodes(last, survivors, nowMillis)
                 .put(last.versionFloors().raisedBy(SKIPPED_RECOVERY_EPOCHS));
+        LockPauses pauses = last.lockPauses();
+        for (TableInfo table : last.tables()) {
+            pauses = pauses.withLost(table.name(), SlotRange.ALL, last.epoch().next());
+        }
+        next.put(pauses);
         Map<String, TableInfo> tables = withMissedRecoveries(last, best);
         tables.values().forEach(table -> next.put(table.afterRecovery().withBalanceDue(!table.isMeta())));
         NodeId first = firstOf(survivors);

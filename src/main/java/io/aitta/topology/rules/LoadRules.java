@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.proto.record.v1.Holders;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -57,9 +58,23 @@ final class LoadRules {
             case BEGIN_SWITCH -> beginSwitch(topology, load);
             case ABORT_SWITCH ->
                 abortSwitch(topology, new AbortSwitch(load.name(), command.getAbortSwitch(), "an attempt has failed"));
-            case COMMIT_SWITCH -> commitSwitch(topology, load, command.getCommitSwitch(), now);
+            case COMMIT_SWITCH ->
+                commitSwitch(topology, load, command.getCommitSwitch(), now)
+                        .put(
+                                load.isMerge()
+                                        ? topology.lockPauses()
+                                        : LockRules.afterLoss(topology, load.name(), holdersIn(command)));
+            case DROP -> {
+                TableInfo table = Validation.table(topology, load.name());
+                boolean isSealed = command.getDrop() == load.switchEpoch() && !load.mayHaveLostSeal(table);
+                yield TableRules.remove(topology, table, holdersIn(command).filter(held -> isSealed));
+            }
             case BEGIN, HEARTBEAT, KIND_NOT_SET -> topology.toBuilder();
         };
+    }
+
+    private static Optional<Holders> holdersIn(LoadCommand command) {
+        return Optional.of(command.getHolders()).filter(held -> command.hasHolders());
     }
 
     static TopologyBuilder cancel(Topology topology, CancelLoad cancel) {

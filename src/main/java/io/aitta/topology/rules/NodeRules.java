@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
@@ -228,6 +229,9 @@ final class NodeRules {
         var next = topology.toBuilder();
         if (version == topology.clusterVersion()) {
             return next;
+        }
+        if (!Feature.LEASE_TIMERS.isEnabledAt(topology.clusterVersion()) && Feature.LEASE_TIMERS.isEnabledAt(version)) {
+            next.put(topology.lockPauses().withOldRecords(true));
         }
         next.setClusterVersion(version).describe("the upgrade to cluster version %d was finalized", version);
 

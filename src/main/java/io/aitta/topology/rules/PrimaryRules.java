@@ -2,6 +2,7 @@ package io.aitta.topology.rules;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
@@ -155,6 +156,14 @@ final class PrimaryRules {
             MoveRules.restoreReplicasWanted(topology, next, move);
             String why = "the partition was recovered with " + survivor + " alone";
             next.end(move, Move.Outcome.FAILED, why, now.nowMillis());
+        }
+        if (!partition.id().isCoordinator()) {
+            SlotRange slots = Optional.ofNullable(topology.splitting().get(partition.id()))
+                    .flatMap(topology::partition)
+                    .map(other -> other.slots().span(partition.slots()))
+                    .orElse(partition.slots());
+            next.put(topology.lockPauses()
+                    .withLost(recover.getTable(), slots, topology.epoch().next()));
         }
         // During a split, both halves are recovered. The survivor may not have applied the split yet, in which case
         // the child gets its members from the recovered parent.

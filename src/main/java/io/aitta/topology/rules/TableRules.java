@@ -7,6 +7,7 @@ import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
+import io.aitta.proto.record.v1.Holders;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
@@ -31,6 +32,7 @@ import io.aitta.topology.balancer.Placement;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -239,10 +241,15 @@ final class TableRules {
 
     private static TopologyBuilder drop(Topology topology, DropTableRequest drop) {
         Validation.checkOrdinaryTableName(drop.getName());
-        TableInfo table = Validation.table(topology, drop.getName());
+        return remove(topology, Validation.table(topology, drop.getName()), Optional.empty());
+    }
+
+    /** @param held see {@link LockRules#afterLoss} */
+    static TopologyBuilder remove(Topology topology, TableInfo table, Optional<Holders> held) {
         String name = table.name();
         return topology.toBuilder()
                 .drop(name)
+                .put(LockRules.afterLoss(topology, name, held).withLongest(name, 0))
                 .put(topology.versionFloors().above(table))
                 .describe("table '%s' was dropped", name)
                 .cancelLoads(load -> load.name().equals(name) && load.isMerge(), "it was a merge")

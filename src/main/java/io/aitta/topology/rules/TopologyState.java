@@ -41,6 +41,7 @@ public final class TopologyState {
                 TopologyCommand.RegisterNode.class,
                 (topology, register) -> LegacyTopology.convert(topology, NodeRules.register(topology, register)));
         rule(TopologyCommand.ExpireMaintenance.class, MaintenanceRules::expire);
+        rule(TopologyCommand.EndLockPauses.class, LockRules::expire);
         rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
         rule(TopologyCommand.BeginSplits.class, SplitRules::begin);
         rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));

@@ -19,6 +19,7 @@ import io.aitta.redis.DataCommands;
 import io.aitta.redis.codec.ElementCodec;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -64,6 +65,7 @@ class GrpcServerTest {
                 new Routing(new FakeTopology()),
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
                 OpenServer::noLoads,
+                (command, call) -> CompletableFuture.completedFuture(null),
                 announcement -> AnnounceBackupResponse.getDefaultInstance(),
                 OpenServer::httpService,
                 () -> true,

@@ -52,8 +52,8 @@ class KeyLeaseFaultsTest implements KeyLeases.Environment {
         grant();
 
         assertThat(ID.text()).startsWith("000000000000000100002710").hasSize(32);
-        assertThat(ID.isOf("ann")).isTrue();
-        assertThat(ID.isOf("bob")).isFalse();
+        assertThat(ID.mayBeOf("ann")).isTrue();
+        assertThat(ID.mayBeOf("bob")).isFalse();
         assertThat(records().getFirst().value().bytes()).asString().isEqualTo("lock " + ID.text() + " 10000ms ");
     }
 

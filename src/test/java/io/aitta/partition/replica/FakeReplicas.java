@@ -4,6 +4,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.leases.LeaseRules;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.StallDetector;
@@ -94,7 +95,8 @@ public final class FakeReplicas {
             ActorRef<Replica.Command> front,
             ReplicaStore store,
             NodeResources node) {
-        var current = new Generation(false, () -> false, () -> false, epoch -> false, epoch -> false);
+        var current =
+                new Generation(false, () -> false, () -> false, epoch -> false, epoch -> false, LeaseRules.RUNNING);
         return ReplicaWiring.local(node, self, partition, front, store, current, () -> ClusterFacts.UNKNOWN);
     }
 

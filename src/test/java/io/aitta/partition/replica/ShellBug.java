@@ -69,28 +69,26 @@ enum ShellBug {
     REQUEST_IDS_FOLLOW_WALL_CLOCK(null),
     /** A partition does not find the rejection of a request id, and so evaluates the request again. */
     FORGETS_REJECTIONS(null),
-    /** A node writes a claim although the lock has changed since the node read it. */
-    CLAIM_IS_UNCONDITIONAL(null),
-    /** Waiters take a lock after half of its lease. */
+    /** A primary frees a lock after half of its lease. */
     LEASE_ENDS_EARLY(null),
     /** A call that was cancelled does not release the grant that it has not delivered. */
     CANCELLED_CALL_KEEPS_LOCK(null),
-    /** Waiters measure a lease by the wall clock. */
-    LEASE_BY_WALL_CLOCK(null),
-    /** The keys of a lock have a time to live. */
-    LOCK_KEYS_EXPIRE(null),
-    /** A flush also deletes a lock's lease record, so the lock is free as soon as its key is gone. */
+    /** A drop pauses no lock, so the table that takes its name grants them at once. */
+    DROP_FREES_LOCK(null),
+    /** A flush also releases a lock, so it is free as soon as its key is gone. */
     LOCK_ENDS_WITH_ITS_KEY(null),
-    /** A node whose change request is late learns of a release only after the grace period. */
-    FIRST_WAITER_OVERSLEEPS(null),
-    /** Such a call releases the lock although another call has been granted it since. */
+    /** A node renews the places of its waiters so seldom that they are passed over. */
+    WAITER_IS_OVERTAKEN(null),
+    /** A call that was cancelled releases the lock although another call has been granted it since. */
     CANCELLED_CALL_RELEASES_LATER_GRANT(null),
-    /** The reapers end a lease of keys after a third of its time. */
-    KEYS_VANISH_EARLY(null),
-    /** The record of a lease is removed although the deletion of its keys has failed. */
+    /** A new primary counts a lease from its grant. */
+    SUCCESSOR_SHORTENS_LEASE(Kind.TRANSFER),
+    /** A keep-alive is not confirmed, in a world whose nodes cannot detect a suspension. */
+    DEPOSED_PRIMARY_RENEWS(Kind.SUSPENSION),
+    /** The end of a lease is sent only once. */
     FAILED_END_IS_NOT_REPEATED(Kind.ISOLATION),
-    /** A lease's own key comes back after its end, so a delayed write can attach a key. */
-    ENDED_LEASE_TAKES_KEYS(null);
+    /** The end of a lease with keys in several partitions leaves one of them. */
+    KEY_OUTLIVES_ITS_LEASE(null);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;
@@ -120,7 +118,7 @@ enum ShellBug {
     }
 
     boolean needsLeases() {
-        return compareTo(KEYS_VANISH_EARLY) >= 0;
+        return compareTo(SUCCESSOR_SHORTENS_LEASE) >= 0;
     }
 
     boolean hasTransactions() {

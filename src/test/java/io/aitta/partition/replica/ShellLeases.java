@@ -4,48 +4,37 @@ import static io.aitta.sim.World.MILLI;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.api.keys.LeaseId;
-import io.aitta.api.locks.KeyLeases;
-import io.aitta.api.locks.LeaseReaper;
-import io.aitta.api.locks.Leases;
-import io.aitta.api.locks.LockKeys;
-import io.aitta.common.PartitionId;
-import io.aitta.common.SlotRange;
-import io.aitta.kv.Commands;
+import io.aitta.api.leases.LeaseSteps;
+import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.LeaseKeys;
-import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.Write;
-import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.LeaseOperation;
-import io.aitta.proto.record.v1.LeaseOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.StoredLease;
+import io.aitta.proto.record.v1.Tenure;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
-import io.aitta.proto.v1.TransactionResult;
-import io.aitta.redis.DataCommands;
-import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayList;
-import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
 /**
- * Clients of a {@link ShellWorld} that hold leases of keys, through the real {@link KeyLeases} and {@link LeaseReaper} of any node. They
+ * Clients of a {@link ShellWorld} that hold leases of keys, through the real {@link LeaseSteps} and {@link ShellExpirations} of any node. They
  * attach keys in any partitions, also too late, detach some, and then revoke their leases or crash. By the true time:
  *
  * <ul>
  *   <li>no key vanishes before a revocation, or within a lease of a keep-alive that has succeeded
  *   <li>the keys of a lease vanish together, and after that no keep-alive succeeds and no key can be attached
  *   <li>a detached key stays
- *   <li>in the end, no lease has left a key or a record
+ *   <li>in the end, no lease has left a key or a timer
  * </ul>
  */
 final class ShellLeases {
@@ -60,21 +49,18 @@ final class ShellLeases {
 
     private final ShellWorld world;
     private final List<Lease> leases = new ArrayList<>();
-    private final IdentityHashMap<ShellProcess, LeaseReaper> reapers = new IdentityHashMap<>();
+    private final ShellExpirations expirations;
 
     private boolean takesLeases = true;
     private boolean isStopped;
-    private long lastWriteNanos;
-
-    /** When the last read was sent that has found no lease record. */
-    private long noRecordsNanos;
 
     ShellLeases(ShellWorld world) {
         this.world = world;
+        expirations = new ShellExpirations(world);
     }
 
     void begin() {
-        world.repeat(() -> LEASE / 10, () -> !isStopped, () -> atAnyNode(Node::reap));
+        expirations.begin();
         world.repeat(() -> world.random.nextLong(LEASE), () -> takesLeases, () -> atAnyNode(Node::deleteLastKeys));
         for (int i = 0; i < CLIENTS; i++) {
             world.repeat(() -> world.random.nextLong(2 * LEASE), () -> takesLeases, () -> atAnyNode(this::grant));
@@ -89,16 +75,18 @@ final class ShellLeases {
                 limitNanos,
                 () -> leases.stream().anyMatch(lease -> lease.begunNanos > quietNanos && !lease.attached.isEmpty()));
         takesLeases = false;
-        world.await("all lease records are gone", limitNanos, () -> noRecordsNanos > lastWriteNanos + 3 * LEASE);
+        world.until(world.now() + LEASE);
+        world.await("all leases have ended", limitNanos, expirations::stopIfIdle);
+        long endedNanos = world.now();
         isStopped = true;
         for (Lease lease : leases) {
-            lease.goneNanos = Math.min(lease.goneNanos, noRecordsNanos);
+            lease.goneNanos = Math.min(lease.goneNanos, endedNanos);
             lease.observe();
         }
         world.await(
                 "all keys are read",
                 limitNanos,
-                () -> leases.stream().allMatch(lease -> lease.observedNanos >= noRecordsNanos));
+                () -> leases.stream().allMatch(lease -> lease.observedNanos >= endedNanos));
         world.trace(
                 "%d leases had %d keys",
                 leases.size(),
@@ -113,14 +101,15 @@ final class ShellLeases {
     }
 
     private void grant(Node node) {
-        var lease = new Lease(LeaseId.of(leases.size(), LEASE_MILLIS, ""));
+        boolean isBeside = world.chance(0.3);
+        String tag = isBeside ? "{" + leases.size() + "}" : "";
+        int slot = isBeside ? KeySlots.slotOf(ByteString.copyFromUtf8(tag)) : world.random.nextInt(KeyHash.SLOTS);
+        var lease = new Lease(LeaseIds.of(slot, world.random.nextLong()), tag);
         leases.add(lease);
-        lastWriteNanos = world.now();
-        new KeyLeases(node).grant(lease.keys, _ -> {}).thenAccept(isAlive -> {
-            if (isAlive) {
-                lease.hold();
-            }
-        });
+        var terms = StoredLease.newBuilder().setLeaseMillis(LEASE_MILLIS);
+        node.steps()
+                .run(LeaseOperation.newBuilder().setId(lease.id).setGrant(terms))
+                .thenRun(lease::hold);
     }
 
     private static TransactionRequest reading(String table, List<ByteString> keys) {
@@ -131,8 +120,11 @@ final class ShellLeases {
 
     /** A lease, with what its holder and the observers know. */
     private final class Lease {
-        private final LeaseId id;
-        private final LockKeys keys;
+        private final String id;
+
+        /** The hash tag of all its keys, if the lease is beside them. */
+        private final String tag;
+
         private final long begunNanos = world.now();
 
         /** The keys that may have been attached, and are never detached. */
@@ -151,9 +143,9 @@ final class ShellLeases {
         /** When the last successful read was sent. */
         private long observedNanos;
 
-        Lease(LeaseId id) {
+        Lease(String id, String tag) {
             this.id = id;
-            keys = KeyLeases.keysOf(TABLE, id);
+            this.tag = tag;
         }
 
         void hold() {
@@ -174,15 +166,26 @@ final class ShellLeases {
                 world.time.after(endNanos - world.now() + world.random.nextLong(2 * LEASE), this::attach);
             }
             world.time.after(endNanos - world.now() + world.random.nextLong(2 * LEASE), this::keepAlive);
+            world.repeat(
+                    () -> world.random.nextLong(LEASE / 10),
+                    () -> !isStopped && world.now() < endNanos + 5 * LEASE,
+                    this::keepAliveIfGone);
             if (world.chance(0.4)) {
                 world.time.after(endNanos - world.now(), this::revoke);
             }
         }
 
+        /** A primary that was suspended may still have the lease. */
+        private void keepAliveIfGone() {
+            if (goneNanos != NEVER && world.hidesSuspensions) {
+                keepAlive();
+            }
+        }
+
         private void keepAlive() {
             long sentNanos = world.now();
-            atAnyNode(node -> new KeyLeases(node).keepAlive(keys).thenAccept(isAlive -> {
-                if (isAlive) {
+            atAnyNode(node -> node.steps().renewLease(id, "").thenAccept(tenure -> {
+                if (tenure.getState() == Tenure.State.HELD) {
                     world.check(sentNanos <= goneNanos, () -> this + " is alive after its keys have vanished");
                     onAlive(sentNanos);
                 } else {
@@ -209,10 +212,12 @@ final class ShellLeases {
 
         private void revoke() {
             revokedNanos = world.now();
-            atAnyNode(node -> new KeyLeases(node).revoke(keys).thenRun(() -> {
-                onGone();
-                observe();
-            }));
+            atAnyNode(node -> node.steps()
+                    .end(LeaseOperation.newBuilder().setId(id).setEnd(LeaseOperation.Ending.REVOKED))
+                    .thenRun(() -> {
+                        onGone();
+                        observe();
+                    }));
             world.within(20, this::attach);
         }
 
@@ -220,7 +225,7 @@ final class ShellLeases {
             var key = keyOf("k" + sent.size());
             sent.add(key);
             long sentNanos = world.now();
-            atAnyNode(node -> node.set(key, id.text()).whenComplete((outcome, failure) -> {
+            atAnyNode(node -> node.set(key, id).whenComplete((outcome, failure) -> {
                 if (failure == null) {
                     world.check(sentNanos <= goneNanos, () -> this + " has taken a key after its end");
                     attached.add(key);
@@ -232,13 +237,12 @@ final class ShellLeases {
 
         private void attachAndDetach() {
             var key = keyOf("detached");
-            atAnyNode(node -> node.set(key, id.text())
-                    .thenCompose(done -> node.set(key, ""))
-                    .thenRun(() -> detached.add(key)));
+            atAnyNode(node ->
+                    node.set(key, id).thenCompose(done -> node.set(key, "")).thenRun(() -> detached.add(key)));
         }
 
         private ByteString keyOf(String name) {
-            return ByteString.copyFromUtf8(name + " of " + this);
+            return ByteString.copyFromUtf8(name + tag + " of " + this);
         }
 
         /** Reads all keys in one transaction. */
@@ -251,7 +255,7 @@ final class ShellLeases {
             read.addAll(staying);
             var request = reading(TABLE, read).toBuilder();
             request.addComparesBuilder()
-                    .setKey(keys.key())
+                    .setKey(LeaseKeys.of(id))
                     .getConditionBuilder()
                     .setExists(true);
             request.addAllElseOperations(request.getThenOperationsList());
@@ -279,101 +283,33 @@ final class ShellLeases {
         }
     }
 
-    /** A node's side. If its process ends, the stages never complete. The bugs of leases are planted here. */
-    private final class Node implements KeyLeases.Environment {
-        private final ShellProcess process;
+    /** A node's side. */
+    private final class Node {
+        private final ShellLeaseTable table;
 
         Node(ShellProcess process) {
-            this.process = process;
+            table = new ShellLeaseTable(world, process, TABLE);
         }
 
-        void reap() {
-            var records = leases.stream().map(lease -> lease.keys.lease().key()).toList();
-            if (records.isEmpty()) {
-                return;
-            }
-            long sentNanos = world.now();
-            run(reading(PartitionId.META.table(), records)).thenAccept(read -> {
-                var rows = new ArrayList<Row>();
-                for (int i = 0; i < records.size(); i++) {
-                    TransactionResult found = read.getResults(i);
-                    if (found.getExisted()) {
-                        rows.add(new Row(
-                                records.get(i), new Value(found.getValue().toByteArray(), found.getVersion(), 0)));
-                    }
-                }
-                noRecordsNanos = rows.isEmpty() ? Math.max(noRecordsNanos, sentNanos) : noRecordsNanos;
-                long nanos = process.deadline(0) * (world.planted == ShellBug.KEYS_VANISH_EARLY ? 3 : 1);
-                reapers.computeIfAbsent(process, first -> new LeaseReaper())
-                        .reap(rows, nanos, 0, new Leases(this::run), new KeyLeases(this));
-            });
+        LeaseSteps steps() {
+            return table.steps();
         }
 
         void deleteLastKeys() {
-            var owner = world.node(process.id).ownerOf(LeaseKeys.SPAN.from().toStringUtf8());
-            process.write(Write.toPartition(owner, Operations.deleteRange(LAST_KEYS, null)), LEASE, reply -> {});
+            var owner = table.ownerOf(world.random.nextInt(KeyHash.SLOTS)).orElseThrow();
+            table.process()
+                    .write(Write.toPartition(owner, Operations.deleteRange(LAST_KEYS, null)), LEASE, reply -> {});
         }
 
         CompletionStage<Outcome> set(ByteString key, String lease) {
-            lastWriteNanos = world.now();
-            return send(Operation.newBuilder()
+            return table.write(Operation.newBuilder()
                     .setSet(SetRequest.newBuilder().setKey(key).setLease(lease)));
         }
 
-        @Override
-        public CompletionStage<TransactionResponse> run(TransactionRequest request) {
-            var operation =
-                    Operation.newBuilder().setTransaction(request.toBuilder().clearTable());
-            return (request.getTable().equals(TABLE)
-                            ? send(operation)
-                            : send(Write.toPartition(PartitionId.META, encode(operation))))
+        CompletionStage<TransactionResponse> run(TransactionRequest request) {
+            return table.write(Operation.newBuilder()
+                            .setTransaction(request.toBuilder().clearTable()))
                     .thenApply(Outcome::getTransaction);
-        }
-
-        @Override
-        public CompletionStage<LeaseOutcome> run(String table, LeaseOperation lease) {
-            var done = send(Operation.newBuilder().setLease(lease)).thenApply(Outcome::getLease);
-            if (lease.hasCreate()) {
-                return done;
-            } else if (world.planted == ShellBug.FAILED_END_IS_NOT_REPEATED) {
-                return done.exceptionally(failure -> LeaseOutcome.getDefaultInstance());
-            } else if (world.planted == ShellBug.ENDED_LEASE_TAKES_KEYS && lease.hasDelete()) {
-                return done.thenCompose(deleted ->
-                        run(table, lease.toBuilder().setCreate(true).build()).thenApply(created -> deleted));
-            }
-            return done;
-        }
-
-        @Override
-        public int recoveries() {
-            return 0;
-        }
-
-        private CompletionStage<Outcome> send(Operation.Builder operation) {
-            SlotRange slots = KeySlots.of(Operations.keysOf(operation.build(), DataCommands.TABLE));
-            return send(Write.toKeys(world.node(process.id).ownerOf(""), slots, encode(operation)));
-        }
-
-        private static byte[] encode(Operation.Builder operation) {
-            return Operations.encode(operation.setTable(Commands.TABLE), null);
-        }
-
-        private CompletionStage<Outcome> send(Write write) {
-            var response = new CompletableFuture<Outcome>();
-            process.write(
-                    write,
-                    LEASE,
-                    reply -> process.virtual.execute(() -> {
-                        if (!(reply instanceof WriteReply.Done done)) {
-                            response.completeExceptionally(ApiException.of(ErrorReason.NO_PRIMARY, "simulated"));
-                        } else if (done.decode().hasRejected()) {
-                            response.completeExceptionally(
-                                    ApiException.rejectedByReplica(done.decode().getRejected()));
-                        } else {
-                            response.complete(done.decode());
-                        }
-                    }));
-            return response;
         }
     }
 }

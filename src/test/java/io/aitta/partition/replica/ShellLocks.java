@@ -3,33 +3,39 @@ package io.aitta.partition.replica;
 import static io.aitta.sim.World.MILLI;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
-import io.aitta.api.locks.LeaseReaper;
-import io.aitta.api.locks.Leases;
-import io.aitta.api.locks.LockKeys;
-import io.aitta.api.locks.LockWaiters;
-import io.aitta.common.PartitionId;
-import io.aitta.kv.Commands;
-import io.aitta.kv.GrpcWrite;
+import io.aitta.api.leases.AcquireListener;
+import io.aitta.api.leases.LeaseSteps;
+import io.aitta.api.leases.LockWaiters;
 import io.aitta.kv.KeySlots;
 import io.aitta.kv.Operations;
-import io.aitta.kv.types.Value;
+import io.aitta.kv.leases.ClaimText;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.partition.load.TableLoads;
 import io.aitta.partition.replica.requests.Write;
-import io.aitta.partition.replica.requests.WriteReply;
+import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.LockCommand;
+import io.aitta.proto.record.v1.MutexOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.StoredClaim;
+import io.aitta.proto.record.v1.Tenure;
 import io.aitta.proto.v1.AcquireResponse;
+import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.Claim;
-import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ClaimInfo;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.Owner;
 import io.aitta.proto.v1.RenewResponse;
-import io.aitta.proto.v1.ResponseHeader;
-import io.aitta.proto.v1.TransactionOperation;
-import io.aitta.proto.v1.TransactionRequest;
-import io.aitta.proto.v1.TransactionResponse;
-import io.aitta.proto.v1.TransactionResult;
-import io.aitta.storage.rocksdb.ReplicaStore.Row;
+import io.aitta.proto.v1.ResumeLocksRequest;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.topology.TopologyCommand;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -47,25 +53,29 @@ final class ShellLocks {
     private enum Disturbance {
         /** A holder must then keep the lock for its whole lease. */
         NONE,
-        /** Its keys are flushed, or replaced by earlier values as in a restore. */
-        WIPES
+        /** Its table is flushed, or its key is overwritten with an earlier claim. */
+        WIPES,
+        /** Its table is dropped and created again, with or without seals. */
+        DROPS
     }
 
+    private static final ByteString KEY = ByteString.copyFromUtf8("the-lock");
+
     private final ShellWorld world;
-    private final LockKeys keys = new LockKeys(ShellOrchestrator.TABLE, ByteString.copyFromUtf8("the-lock"));
+    private final String table;
     private final Map<ShellProcess, LockWaiters> waiters = new IdentityHashMap<>();
-    private final Map<ShellProcess, LeaseReaper> reapers = new IdentityHashMap<>();
+    private final ShellExpirations expirations;
     private final List<Client> clients;
     private final Disturbance disturbance;
     private final long leaseMillis;
     private final long fifth;
 
-    /** Writes what the lock's keys had at some earlier time. */
-    private TransactionRequest backup;
+    /** The last holder; the default instance before the first. */
+    private Claim lastHolder = Claim.getDefaultInstance();
 
     private int names;
     private long lastToken;
-    private long lastTransactionNanos;
+
     private boolean hasPassedCancelledCall;
     private boolean mustSucceed;
     private boolean isStopped;
@@ -78,24 +88,23 @@ final class ShellLocks {
         fifth = leaseMillis * MILLI / 5;
         if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
             disturbance = Disturbance.WIPES;
+        } else if (world.planted == ShellBug.DROP_FREES_LOCK) {
+            disturbance = Disturbance.DROPS;
         } else if (world.planted != ShellBug.NONE || !world.hasTrouble) {
             disturbance = Disturbance.NONE;
         } else {
-            disturbance = world.pick(List.of(Disturbance.values()));
+            disturbance = world.pick(
+                    world.hasOnlyLocks ? List.of(Disturbance.values()) : List.of(Disturbance.NONE, Disturbance.WIPES));
         }
+        table = disturbance == Disturbance.DROPS ? "locks" : ShellOrchestrator.TABLE;
+        expirations = new ShellExpirations(world);
     }
 
     /** Gives a world what its planted bug needs. */
     static void prepare(ShellWorld world) {
-        world.hasOnlyLocks = world.planted.compareTo(ShellBug.CLAIM_IS_UNCONDITIONAL) >= 0
+        world.hasOnlyLocks = world.planted.compareTo(ShellBug.LEASE_ENDS_EARLY) >= 0
                 && world.planted.compareTo(ShellBug.CANCELLED_CALL_RELEASES_LATER_GRANT) <= 0;
-        boolean needsSteps =
-                world.planted == ShellBug.LEASE_BY_WALL_CLOCK || world.planted == ShellBug.LOCK_KEYS_EXPIRE;
-        if (needsSteps) {
-            world.clocks.faults = ShellClocks.Faults.ALL_STEP;
-        }
-        // Among faults, the lock seldom has both a holder and a waiter.
-        world.hasTrouble = !needsSteps && world.planted != ShellBug.FIRST_WAITER_OVERSLEEPS;
+        world.hasTrouble = world.planted != ShellBug.WAITER_IS_OVERTAKEN;
     }
 
     void begin() {
@@ -103,7 +112,14 @@ final class ShellLocks {
         if (disturbance == Disturbance.WIPES) {
             world.repeat(() -> world.random.nextLong(600 * MILLI), () -> !world.isQuiet(), () -> atAnyNode(this::wipe));
         }
-        world.repeat(() -> fifth / 2, () -> !isStopped, () -> atAnyNode(this::reap));
+        if (disturbance == Disturbance.DROPS) {
+            create();
+            world.repeat(
+                    () -> world.random.nextLong(500 * MILLI, 3_000 * MILLI),
+                    () -> !world.isQuiet(),
+                    () -> atAnyNode(this::drop));
+        }
+        expirations.begin();
         clients.forEach(Client::beginClaim);
     }
 
@@ -114,58 +130,80 @@ final class ShellLocks {
         }
     }
 
+    private LeaseSteps stepsAt(ShellProcess process) {
+        return new ShellLeaseTable(world, process, table).steps();
+    }
+
     private void wipe(ShellProcess process) {
-        var both = List.of(keys.key(), keys.queueKey());
-        var flush = reading(keys.table(), both);
-        both.forEach(key -> flush.addThenOperationsBuilder().getDeleteBuilder().setKey(key));
-        boolean isRestore = backup != null && world.chance(0.5);
-        world.trace(isRestore ? "the lock is restored" : "the lock is flushed");
-        if (isRestore) {
-            run(process, backup);
+        var at = new ShellLeaseTable(world, process, table);
+        if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
+            at.steps().run(MutexOperation.Step.RELEASE, KEY, LeaseSteps.stored(lastHolder));
+        }
+        if (!lastHolder.getId().isEmpty() && world.chance(0.5)) {
+            world.trace("the lock's key is overwritten");
+            at.write(Operation.newBuilder()
+                    .setSet(SetRequest.newBuilder().setKey(KEY).setValue(ClaimText.of(lastHolder))));
+        } else {
+            world.trace("the lock's keys are deleted");
+            var fromLock = Operations.deleteRange(new KeySpan(KEY, ByteString.EMPTY), null);
+            var write = Write.toPartition(
+                    at.ownerOf(KeySlots.slotOf(KEY)).orElseThrow(),
+                    world.hasOnlyLocks ? fromLock : Operations.delete(KEY, null));
+            process.write(write, 5 * fifth, reply -> {});
+        }
+    }
+
+    private void create() {
+        var request = CreateTableRequest.newBuilder().setName(table).build();
+        world.orchestrator.apply(new TopologyCommand.ByAdmin(request, world.ids(), 3, 0));
+        world.orchestrator.request(LockCommand.newBuilder()
+                .setTable(table)
+                .setAllowMillis((int) leaseMillis)
+                .build());
+    }
+
+    /** Takes the steps of {@code TableDropper}. */
+    private void drop(ShellProcess process) {
+        var orchestrator = world.orchestrator;
+        if (world.chance(0.1)) {
+            dropBy(DropTableRequest.newBuilder().setName(table).build());
             return;
         }
-        if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
-            var removal = TransactionRequest.newBuilder().setTable(keys.lease().table());
-            removal.addThenOperationsBuilder()
-                    .getDeleteBuilder()
-                    .setKey(keys.lease().key());
-            run(process, removal.build());
-        }
-        run(process, flush.build()).thenAccept(flushed -> {
-            var restore = flush.clone();
-            for (int i = 0; i < both.size(); i++) {
-                if (flushed.getResults(i).getExisted()) {
-                    restore.addThenOperationsBuilder()
-                            .getSetBuilder()
-                            .setKey(both.get(i))
-                            .setValue(flushed.getResults(i).getValue());
-                }
+        var begin = BeginLoadRequest.newBuilder()
+                .setTable(table)
+                .setMode(LoadMode.LOAD_MODE_MERGE)
+                .setSource("drop")
+                .setReplacesEpoch(orchestrator
+                        .topology()
+                        .table(table)
+                        .orElseThrow()
+                        .createdEpoch()
+                        .value());
+        orchestrator.request(
+                LoadCommand.newBuilder().setTable(table).setBegin(begin).build());
+        orchestrator.topology().load(table).ifPresent(load -> {
+            orchestrator.request(LoadCommand.newBuilder()
+                    .setTable(table)
+                    .setGeneration(load.generation())
+                    .setBeginSwitch(true)
+                    .build());
+            var topology = orchestrator.topology();
+            long switchEpoch = topology.load(table).orElseThrow().switchEpoch();
+            process.virtual.execute(() -> TableLoads.sealForDrop(
+                            process.router, topology, load, switchEpoch, process.deadline(5 * fifth))
+                    .thenAccept(command -> world.within(50, () -> dropBy(command))));
+        });
+    }
+
+    private void dropBy(Message command) {
+        world.orchestrator.request(command);
+        if (world.orchestrator.topology().table(table).isEmpty()) {
+            create();
+            if (world.planted == ShellBug.DROP_FREES_LOCK) {
+                world.orchestrator.request(
+                        ResumeLocksRequest.newBuilder().setTable(table).build());
             }
-            backup = restore.build();
-        });
-    }
-
-    private void reap(ShellProcess process) {
-        var lease = keys.lease();
-        run(process, reading(lease.table(), List.of(lease.key())).build()).thenAccept(read -> {
-            var rows = read.getResultsList().stream()
-                    .filter(TransactionResult::getExisted)
-                    .map(found ->
-                            new Row(lease.key(), new Value(found.getValue().toByteArray(), found.getVersion(), 0)))
-                    .toList();
-            reapers.computeIfAbsent(process, first -> new LeaseReaper())
-                    .reap(rows, new Node(process).nanos(), 0, leasesAt(process), null);
-        });
-    }
-
-    private static TransactionRequest.Builder reading(String table, List<ByteString> keys) {
-        var request = TransactionRequest.newBuilder().setTable(table);
-        keys.forEach(key -> request.addThenOperationsBuilder().getGetBuilder().setKey(key));
-        return request;
-    }
-
-    private Leases leasesAt(ShellProcess process) {
-        return new Leases(request -> run(process, request));
+        }
     }
 
     /**
@@ -179,20 +217,19 @@ final class ShellLocks {
         mustSucceed = true;
         clients.forEach(client -> client.holds = 0);
         var process = world.pick(List.copyOf(world.nodes())).process().orElseThrow();
-        var cancelled = new LockWaiters.Waiter(newClaim(3_600_000), "", Long.MAX_VALUE, new Ignoring());
-        var next = new LockWaiters.Waiter(newClaim(leaseMillis), "", Long.MAX_VALUE, new Ignoring() {
+        var cancelled = waiterFor(newClaim(3_600_000), "", Long.MAX_VALUE, new Ignoring());
+        var next = waiterFor(newClaim(leaseMillis), "", Long.MAX_VALUE, new Ignoring() {
             @Override
             public void onAcquired(AcquireResponse response) {
                 hasPassedCancelledCall = true;
             }
         });
-        var node = new Node(process);
-        var other = new LockWaiters(new LockKeys(keys.table(), ByteString.copyFromUtf8("other")), node);
-        node.afterNextClaim = () -> {
+        var other = new LockWaiters(ByteString.copyFromUtf8("other"), stepsAt(process), new Node(process));
+        process.virtual.execute(() -> {
+            other.add(cancelled);
             other.cancel(cancelled);
             other.add(next);
-        };
-        other.add(cancelled);
+        });
     }
 
     boolean hasSucceeded() {
@@ -204,9 +241,17 @@ final class ShellLocks {
         clients.forEach(Client::cancelCall);
     }
 
-    /** Whether the last transaction was long enough ago for the world to be at rest. */
+    /** Whether every lock has been released, or has run out. */
     boolean isAtRest() {
-        return world.now() - lastTransactionNanos > 400 * MILLI;
+        return expirations.stopIfIdle();
+    }
+
+    private LockWaiters.Waiter waiterFor(Claim claim, String address, long waitNanos, AcquireListener listener) {
+        var info = ClaimInfo.newBuilder()
+                .setClaim(claim)
+                .setOwner(Owner.newBuilder().setAddress(address));
+        return new LockWaiters.Waiter(
+                StoredClaim.newBuilder().setInfo(info).setCall(++names).build(), waitNanos, listener);
     }
 
     private Claim newClaim(long millis) {
@@ -215,36 +260,6 @@ final class ShellLocks {
 
     private boolean fails(double probability) {
         return !mustSucceed && world.hasTrouble && world.chance(probability);
-    }
-
-    /** Runs a transaction at a node. If the node's process ends, the future never completes. */
-    private CompletableFuture<TransactionResponse> run(ShellProcess process, TransactionRequest request) {
-        lastTransactionNanos = world.now();
-        var expiring = request.toBuilder();
-        if (world.planted == ShellBug.LOCK_KEYS_EXPIRE) {
-            expiring.getThenOperationsBuilderList().stream()
-                    .filter(operation -> operation.hasSet()
-                            && request.getTable().equals(keys.lease().table()))
-                    .forEach(operation -> operation.getSetBuilder().setTimeToLiveMillis(leaseMillis + 10_000));
-        }
-        var type = GrpcWrite.of(request);
-        var used = type.keys(request);
-        byte[] operation = Operations.encode(type.operation(expiring.build()).setTable(Commands.TABLE), null);
-        var write = request.getTable().equals(keys.table())
-                ? Write.toKeys(world.node(process.id).ownerOf(used.get(0).toStringUtf8()), KeySlots.of(used), operation)
-                : Write.toPartition(PartitionId.META, operation);
-        var response = new CompletableFuture<TransactionResponse>();
-        process.write(
-                write,
-                1_000 * MILLI,
-                reply -> process.virtual.execute(() -> {
-                    if (reply instanceof WriteReply.Done done && done.decode().hasTransaction()) {
-                        response.complete(done.decode().getTransaction());
-                    } else {
-                        response.completeExceptionally(ApiException.of(ErrorReason.NO_PRIMARY, "simulated"));
-                    }
-                }));
-        return response;
     }
 
     private final class Client {
@@ -293,41 +308,41 @@ final class ShellLocks {
                 return;
             }
             var process = node.process().orElseThrow();
-            var lock = waiters.computeIfAbsent(process, first -> new LockWaiters(keys, new Node(process)));
+            var lock = waiters.computeIfAbsent(
+                    process, first -> new LockWaiters(KEY, stepsAt(process), new Node(process)));
             long sentNanos = world.now();
             boolean[] isDelivered = {false};
             long waitNanos = fails(0.2) ? world.random.nextLong(3) * fifth : Long.MAX_VALUE;
-            var waiter =
-                    new LockWaiters.Waiter(claim, "client " + clients.indexOf(this) / 2, waitNanos, new Ignoring() {
-                        @Override
-                        public void onWaiting() {
-                            placedNanos = Math.min(placedNanos, world.now());
-                        }
+            var waiter = waiterFor(claim, "client " + clients.indexOf(this) / 2, waitNanos, new Ignoring() {
+                @Override
+                public void onWaiting() {
+                    placedNanos = Math.min(placedNanos, world.now());
+                }
 
-                        @Override
-                        public void onAcquired(AcquireResponse response) {
-                            isDelivered[0] = number == calls;
-                            placedNanos = Long.MAX_VALUE;
-                            world.check(
-                                    world.hasTrouble
-                                            || isStopped
-                                            || clients.stream().allMatch(other -> other.placedNanos >= begunNanos),
-                                    () -> claim.getId() + " has overtaken a waiter that had its place");
-                            if (!fails(0.2)) {
-                                world.within(20, () -> onGrant(number, sentNanos, response.getToken()));
-                            }
-                        }
+                @Override
+                public void onAcquired(AcquireResponse response) {
+                    isDelivered[0] = number == calls;
+                    placedNanos = Long.MAX_VALUE;
+                    world.check(
+                            world.hasTrouble
+                                    || isStopped
+                                    || clients.stream().allMatch(other -> other.placedNanos >= begunNanos),
+                            () -> claim.getId() + " has overtaken a waiter that had its place");
+                    if (!fails(0.2)) {
+                        world.within(20, () -> onGrant(number, sentNanos, response.getToken()));
+                    }
+                }
 
-                        @Override
-                        public void onTimeout() {
-                            world.within(20, () -> onImpatience(number));
-                        }
+                @Override
+                public void onTimeout() {
+                    world.within(20, () -> onImpatience(number));
+                }
 
-                        @Override
-                        public void onFailure(ApiException error) {
-                            world.within(100, () -> repeat(number));
-                        }
-                    });
+                @Override
+                public void onFailure(ApiException error) {
+                    world.within(100, () -> repeat(number));
+                }
+            });
             process.virtual.execute(() -> lock.add(waiter));
             cancel = () -> process.virtual.execute(() -> {
                 if (!isDelivered[0]) {
@@ -380,6 +395,7 @@ final class ShellLocks {
                     () -> claim.getId() + " has the lock while another client holds it");
             world.check(token > lastToken, () -> "the token " + token + " follows " + lastToken);
             lastToken = token;
+            lastHolder = claim;
             holds++;
             heldUntilNanos = fromNanos + 4 * fifth;
             if (fails(0.1)) {
@@ -407,16 +423,21 @@ final class ShellLocks {
 
         private void release() {
             Claim released = claim;
-            atAnyNode(process -> leasesAt(process).release(keys, released));
+            atAnyNode(process -> stepsAt(process).run(MutexOperation.Step.RELEASE, KEY, LeaseSteps.stored(released)));
             beginClaim();
         }
 
         private void sendRenewal(Claim renewed, Consumer<RenewResponse> then) {
-            atAnyNode(process -> leasesAt(process).renew(keys, renewed).thenAccept(then));
+            atAnyNode(process -> stepsAt(process)
+                    .renewClaim(KEY, renewed)
+                    .thenAccept(tenure -> process.virtual.execute(() -> then.accept(RenewResponse.newBuilder()
+                            .setHeld(tenure.getState() == Tenure.State.HELD)
+                            .setToken(tenure.getToken())
+                            .build()))));
         }
     }
 
-    private static class Ignoring implements LockWaiters.Listener {
+    private static class Ignoring implements AcquireListener {
         @Override
         public void onWaiting() {}
 
@@ -430,77 +451,32 @@ final class ShellLocks {
         public void onFailure(ApiException error) {}
     }
 
-    /** A node's side. It has no change requests, and reads the lock at random times instead. The bugs of locks are planted here. */
+    /** A node's side. It has no change requests, and reads the lock at random times instead. */
     private final class Node implements LockWaiters.Environment {
         private final ShellProcess process;
-
-        /** Runs once, while a claim is being written. */
-        private Runnable afterNextClaim = () -> {};
 
         Node(ShellProcess process) {
             this.process = process;
         }
 
         @Override
+        public void execute(Runnable task) {
+            process.virtual.execute(task);
+        }
+
+        @Override
         public long nanos() {
-            if (world.planted == ShellBug.LEASE_BY_WALL_CLOCK) {
-                return world.now() + world.clocks.errorMillisOf(world.node(process.id)) * MILLI;
-            }
-            return process.deadline(0) * (world.planted == ShellBug.LEASE_ENDS_EARLY ? 2 : 1);
+            return process.deadline(0);
         }
 
         @Override
-        public String newOwner() {
-            return "o" + ++names;
-        }
-
-        @Override
-        public int recoveries() {
-            return 0;
-        }
-
-        @Override
-        public void run(
-                TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
-            if (request.getTable().equals(keys.table())
-                    && request.getThenOperations(0).hasSet()) {
-                process.virtual.execute(afterNextClaim);
-                afterNextClaim = () -> {};
-            }
-            // A task of its own, so that the world sees what the callbacks throw.
-            ShellLocks.this
-                    .run(process, withBug(request))
-                    .whenComplete((response, failure) -> process.virtual.execute(() -> {
-                        if (failure == null) {
-                            then.accept(response);
-                        } else {
-                            onFailure.accept(ApiException.of(failure));
-                        }
-                    }));
-        }
-
-        private TransactionRequest withBug(TransactionRequest request) {
-            TransactionOperation first = request.getThenOperations(0);
-            boolean givesUpGrant = first.hasDelete()
-                    && !first.getDelete().getKey().toStringUtf8().endsWith("queue");
-            if (givesUpGrant && world.planted == ShellBug.CANCELLED_CALL_KEEPS_LOCK) {
-                return request.toBuilder().removeThenOperations(0).build();
-            }
-            boolean ignoresCompares = givesUpGrant
-                    ? world.planted == ShellBug.CANCELLED_CALL_RELEASES_LATER_GRANT
-                    : first.getSet().getKey().endsWith(keys.key()) && world.planted == ShellBug.CLAIM_IS_UNCONDITIONAL;
-            return ignoresCompares ? request.toBuilder().clearCompares().build() : request;
-        }
-
-        @Override
-        public Runnable awaitChange(ResponseHeader since, long delayNanos, Runnable then) {
+        public Runnable awaitChange(long afterIndex, long delayNanos, Consumer<Optional<Claim>> then) {
             // A change request whose replica has moved away gets no response for seconds.
             boolean isLate = world.chance(0.02) && !mustSucceed;
-            boolean oversleeps = world.planted == ShellBug.FIRST_WAITER_OVERSLEEPS && delayNanos >= 1_000 * MILLI;
-            long timerNanos = oversleeps ? 5 * delayNanos : delayNanos;
+            long timerNanos = world.planted == ShellBug.WAITER_IS_OVERTAKEN ? 10 * delayNanos : delayNanos;
             world.time.after(
                     isLate ? timerNanos : Math.min(timerNanos, world.random.nextLong(80 * MILLI)),
-                    () -> process.virtual.execute(then));
+                    () -> execute(() -> then.accept(Optional.empty())));
             return () -> {};
         }
     }

@@ -152,6 +152,7 @@ final class ShellOrchestrator {
     boolean isSettled() {
         return topology.moves().inProgress().isEmpty()
                 && topology.splitting().isEmpty()
+                && topology.lockPauses().all().isEmpty()
                 && !topology.table(TABLE).orElseThrow().awaitsSplits();
     }
 

@@ -242,6 +242,7 @@ class ShellSimulationTest {
         Seeds.each(seed -> run(seed, ShellBug.NONE, "leases", world -> {
             world.hasOnlyLeases = true;
             world.hasTrouble = seed % 5 > 0;
+            world.hidesSuspensions = seed % 4 == 0;
             world.clocks.faults = seed % 3 == 0 ? ShellClocks.Faults.ONE_WRONG : ShellClocks.Faults.ALL_STEP;
         }));
     }
@@ -276,21 +277,20 @@ class ShellSimulationTest {
         return switch (planted) {
             case READS_EXPIRE_BY_THE_CLOCK,
                     CONDITION_MISSES_PHANTOMS,
-                    FAILED_END_IS_NOT_REPEATED,
                     CHILD_FORGETS_SESSIONS,
                     CHILD_STARTS_BEFORE_SPLIT -> 2;
-            case PURGES_BEFORE_WRITE_BACK, TORN_SNAPSHOT, LEASE_ENDS_EARLY, LEASE_BY_WALL_CLOCK -> 3;
+            case PURGES_BEFORE_WRITE_BACK, TORN_SNAPSHOT -> 3;
             case KEEPS_PENDING_EFFECTS, RESPONDS_BEFORE_COMMIT, RESUMES_ANOTHER_SNAPSHOT -> 4;
-            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS, LOCK_ENDS_WITH_ITS_KEY -> 7;
+            case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 7;
             case RESPONSES_LOST -> 8;
             case FAILOVER_LOSES_LOCKS -> 12;
             case READS_TRUST_THE_LEASE -> 13;
             case RANGE_MISSES_LOCKED_INSERT -> 24;
-            case CLAIM_IS_UNCONDITIONAL -> 26;
+
             case FAILS_CONDITION_WITHOUT_LEASE -> 33;
-            case CANCELLED_CALL_RELEASES_LATER_GRANT -> 37;
+
             case EVALUATES_TOO_EARLY -> 50;
-            case LOCK_KEYS_EXPIRE -> 58;
+
             default -> 1;
         };
     }
@@ -312,7 +312,8 @@ class ShellSimulationTest {
     private List<String> run(long seed, ShellBug planted, String name) {
         return run(seed, planted, name, world -> {
             world.hasScripts = planted == ShellBug.SCRIPTS_READ_SECONDARIES;
-            world.hidesSuspensions = planted == ShellBug.READS_TRUST_THE_LEASE;
+            world.hidesSuspensions =
+                    planted == ShellBug.READS_TRUST_THE_LEASE || planted == ShellBug.DEPOSED_PRIMARY_RENEWS;
             world.hasOnlyRanges = planted.needsRanges();
             world.hasPlainClients = planted.needsPlainClients();
             world.hasTimedClients = planted.needsTimedClients();

@@ -119,7 +119,9 @@ public final class RequestTransport implements ReplicaRefs {
         var request = RequestCodec.decode(encoded, from, origin, clock.nanos());
         if (request instanceof Replica.Read read
                 && read.query() instanceof Query.Keys keys
-                && Iterables.all(keys.gets(), get -> Queries.needsOnlyValue(get) || get.hasAttempt())) {
+                && Iterables.all(
+                        keys.gets(),
+                        get -> Queries.needsOnlyValue(get) || get.hasAttempt() || Queries.onlyRenews(get))) {
             network.executeForRequestOf(from, () -> readHere(partition, read, keys));
         } else {
             tellActor(partition, request);

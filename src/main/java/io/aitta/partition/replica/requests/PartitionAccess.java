@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.DividedRead;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.Selection;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RunRequest;
@@ -12,6 +13,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -42,6 +44,11 @@ public interface PartitionAccess {
     /** The log index that this node's replica of a partition has applied; -1 if the node has no such replica. */
     default long localAppliedIndex(PartitionId partition) {
         return -1;
+    }
+
+    /** The timers of this node's primaries that have leases or mutexes. */
+    default Map<PartitionId, LeaseTimers> localLeases() {
+        return Map.of();
     }
 
     /**

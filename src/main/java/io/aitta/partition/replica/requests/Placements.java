@@ -3,6 +3,7 @@ package io.aitta.partition.replica.requests;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.leases.LeaseRules;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.PartitionInfo;
@@ -114,6 +115,10 @@ public interface Placements {
 
     /** Whether the partition was removed, so that its remaining data can be removed too. */
     boolean isGone(PartitionId partition);
+
+    default LeaseRules leaseRulesOf(PartitionId partition) {
+        return LeaseRules.RUNNING;
+    }
 
     /** Whether a load has put a later generation of the partition's table into service. */
     default boolean isReplaced(PartitionId partition) {

@@ -198,7 +198,7 @@ public final class StringCommands {
             if (keepsExpiry) {
                 // Name the keyspace event explicitly. Otherwise the kept expiry time would also cause the event
                 // "expire".
-                keys.put(key, value, keys.keptExpiry(key, 0), KeyspaceEvent.SET);
+                keys.putKeepingLease(key, value, keys.keptExpiry(key, 0), KeyspaceEvent.SET);
             } else {
                 keys.put(key, value, expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys));
             }
@@ -313,10 +313,15 @@ public final class StringCommands {
                 return Replies.flag(false);
             }
             for (int at : positions) {
-                long millis = keepsExpiry
-                        ? keys.keptExpiry(call.bytes(at), 0)
-                        : expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys);
-                keys.put(call.bytes(at), call.bytes(at + 1), millis);
+                var key = call.bytes(at);
+                if (keepsExpiry) {
+                    keys.putKeepingLease(key, call.bytes(at + 1), keys.keptExpiry(key, 0), KeyspaceEvent.IMPLIED);
+                } else {
+                    keys.put(
+                            key,
+                            call.bytes(at + 1),
+                            expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys));
+                }
             }
             return Replies.flag(true);
         };

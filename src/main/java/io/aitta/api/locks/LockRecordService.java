@@ -1,6 +1,5 @@
 package io.aitta.api.locks;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import com.google.common.util.concurrent.MoreExecutors;
@@ -11,6 +10,8 @@ import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.TableNames;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.leases.AcquireStage;
+import io.aitta.api.leases.LockService;
 import io.aitta.common.Names;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
@@ -19,7 +20,6 @@ import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.Locking;
 import io.aitta.proto.v1.ObserveRequest;
 import io.aitta.proto.v1.ObserveResponse;
 import io.aitta.proto.v1.ReleaseRequest;
@@ -40,20 +40,16 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.japi.Pair;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** Serves {@code Locking} on one node, and connects the {@link LockWaiters} of each lock with its table. Thread-safe. */
-public final class LockService {
+/** Serves {@code Locking} on one node, and connects the {@link RecordWaiters} of each lock with its table. Thread-safe. */
+public final class LockRecordService {
     /** The deadline of the transactions that waiting calls share. It covers the election of a primary. */
     private static final Duration DEADLINE = Duration.ofSeconds(5);
 
-    private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
-    private static final int MAX_HOLDER_BYTES = 4_096;
-
-    private final LeaseService service;
+    private final LeaseRecordService service;
     private final ChangeAccess changes;
     private final Routing routing;
     private final RequestValidator validator;
@@ -62,49 +58,36 @@ public final class LockService {
     @GuardedBy("this")
     private final Map<LockKeys, WaitedLock> waited = new HashMap<>();
 
-    public LockService(LeaseService service, ChangeAccess changes) {
+    public LockRecordService(LeaseRecordService service, ChangeAccess changes) {
         this.service = service;
         this.changes = changes;
         routing = service.routing();
         validator = service.validator();
     }
 
-    /** The service for one call. Its methods throw {@link ApiException}, or fail their results with one. */
-    public Locking forCall(Call call) {
-        return new Locking() {
-            @Override
-            public Source<AcquireResponse, NotUsed> acquire(AcquireRequest request) {
-                var keys = keysOf(request.getTable(), request.getKey());
-                validator.key(keys.queueKey(), "key");
-                Claim claim = checked(request.getClaim());
-                // The field is unsigned.
-                long waitNanos = request.hasWaitMillis() && request.getWaitMillis() >= 0
-                        ? MILLISECONDS.toNanos(request.getWaitMillis())
-                        : Long.MAX_VALUE;
-                String connection = call.context().clientAddress();
-                return Source.fromGraph(new AcquireStage(
-                        listener -> begin(keys, new LockWaiters.Waiter(claim, connection, waitNanos, listener))));
-            }
+    Source<AcquireResponse, NotUsed> acquire(AcquireRequest request, Call call) {
+        var keys = keysOf(request.getTable(), request.getKey());
+        validator.key(keys.queueKey(), "key");
+        Claim claim = LockService.checked(request.getClaim());
+        String connection = call.context().clientAddress();
+        return Source.fromGraph(new AcquireStage(listener ->
+                begin(keys, new RecordWaiters.Waiter(claim, connection, LockService.waitNanosOf(request), listener))));
+    }
 
-            @Override
-            public CompletionStage<RenewResponse> renew(RenewRequest request) {
-                var keys = keysOf(request.getTable(), request.getKey());
-                return new Leases(step -> service.run(step, call)).renew(keys, checked(request.getClaim()));
-            }
+    CompletionStage<RenewResponse> renew(RenewRequest request, Call call) {
+        var keys = keysOf(request.getTable(), request.getKey());
+        return new Leases(step -> service.run(step, call)).renew(keys, LockService.checked(request.getClaim()));
+    }
 
-            @Override
-            public CompletionStage<ReleaseResponse> release(ReleaseRequest request) {
-                var keys = keysOf(request.getTable(), request.getKey());
-                return new Leases(step -> service.run(step, call))
-                        .release(keys, checked(request.getClaim()))
-                        .thenApply(released -> ReleaseResponse.getDefaultInstance());
-            }
+    CompletionStage<ReleaseResponse> release(ReleaseRequest request, Call call) {
+        var keys = keysOf(request.getTable(), request.getKey());
+        return new Leases(step -> service.run(step, call))
+                .release(keys, LockService.checked(request.getClaim()))
+                .thenApply(released -> ReleaseResponse.getDefaultInstance());
+    }
 
-            @Override
-            public Source<ObserveResponse, NotUsed> observe(ObserveRequest request) {
-                return holdersOf(keysOf(request.getTable(), request.getKey()));
-            }
-        };
+    Source<ObserveResponse, NotUsed> observe(ObserveRequest request) {
+        return holdersOf(keysOf(request.getTable(), request.getKey()));
     }
 
     private LockKeys keysOf(String table, ByteString key) {
@@ -118,24 +101,12 @@ public final class LockService {
         return new LockKeys(table, key);
     }
 
-    private static Claim checked(Claim claim) {
-        if (!ID.matcher(claim.getId()).matches()) {
-            throw badClaim("id", "must have 1 to 64 letters, digits, '-' and '_', as a random UUID does");
-        } else if (claim.getLeaseMillis() < LeaseService.MIN_LEASE_MILLIS
-                || claim.getLeaseMillis() > LeaseService.MAX_LEASE_MILLIS) {
-            throw badClaim("lease_millis", "must be between one second and one day");
-        } else if (claim.getHolderBytes().size() > MAX_HOLDER_BYTES) {
-            throw badClaim("holder", "must have at most " + MAX_HOLDER_BYTES + " bytes");
-        }
-        return claim;
-    }
-
-    private static ApiException badClaim(String field, String rule) {
-        return ApiException.inField(ErrorReason.BAD_CLAIM, "claim." + field, "the claim's " + field + " " + rule);
-    }
-
     /** Runs a transaction for a stream, whose client has not set its deadline. */
     private CompletionStage<TransactionResponse> run(TransactionRequest request) {
+        if (LeaseUpgrade.isFinalized(routing)) {
+            return CompletableFuture.failedFuture(
+                    ApiException.of(ErrorReason.OVERLOADED, "the upgrade was finalized just now; try again"));
+        }
         return service.run(request, Call.ofOtherPort(System.nanoTime() + DEADLINE.toNanos()))
                 .exceptionally(failure -> {
                     throw ApiException.of(failure).ofOwnDeadline();
@@ -149,7 +120,7 @@ public final class LockService {
     private CompletableFuture<Boolean> changed(LockKeys keys, ResponseHeader since, long delayNanos) {
         var changed = new CompletableFuture<Boolean>().completeOnTimeout(false, delayNanos, NANOSECONDS);
         // Without a change request, as just after a split, the lock is polled.
-        Runnable poll = () -> changed.completeOnTimeout(false, LockWaiters.POLL_NANOS, NANOSECONDS);
+        Runnable poll = () -> changed.completeOnTimeout(false, RecordWaiters.POLL_NANOS, NANOSECONDS);
         var table = routing.now().find(keys.table());
         PartitionId partition = table == null ? null : table.idOf(keys.key().toByteArray());
         var position = since.getPositionsList().stream()
@@ -174,7 +145,7 @@ public final class LockService {
 
     // ---- Acquire ------------------------------------------------------------------------------------------------
 
-    private synchronized AcquireStage.Begun begin(LockKeys keys, LockWaiters.Waiter waiter) {
+    private synchronized AcquireStage.Begun begin(LockKeys keys, RecordWaiters.Waiter waiter) {
         WaitedLock lock = waited.computeIfAbsent(keys, WaitedLock::new);
         lock.calls++;
         lock.inOrder.execute(() -> lock.waiters.add(waiter));
@@ -182,7 +153,7 @@ public final class LockService {
     }
 
     /** After its last call, a lock's object may still be cleaning up. A new one then acts like that of another node. */
-    private synchronized void end(WaitedLock lock, LockWaiters.Waiter waiter, boolean hasDeliveredGrant) {
+    private synchronized void end(WaitedLock lock, RecordWaiters.Waiter waiter, boolean hasDeliveredGrant) {
         if (--lock.calls == 0) {
             waited.remove(lock.keys);
         }
@@ -191,16 +162,16 @@ public final class LockService {
         }
     }
 
-    private final class WaitedLock implements LockWaiters.Environment {
+    private final class WaitedLock implements RecordWaiters.Environment {
         private final LockKeys keys;
         private final Executor inOrder = MoreExecutors.newSequentialExecutor(service.threads());
-        private final LockWaiters waiters;
+        private final RecordWaiters waiters;
         /** Guarded by the service's lock. */
         private int calls;
 
         WaitedLock(LockKeys keys) {
             this.keys = keys;
-            waiters = new LockWaiters(keys, this);
+            waiters = new RecordWaiters(keys, this);
         }
 
         @Override
@@ -221,7 +192,7 @@ public final class LockService {
         @Override
         public void run(
                 TransactionRequest request, Consumer<TransactionResponse> then, Consumer<ApiException> onFailure) {
-            LockService.this
+            LockRecordService.this
                     .run(request)
                     .whenComplete((response, failure) -> inOrder.execute(() -> {
                         if (failure == null) {

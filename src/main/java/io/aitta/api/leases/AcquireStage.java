@@ -1,4 +1,4 @@
-package io.aitta.api.locks;
+package io.aitta.api.leases;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -16,17 +16,17 @@ import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 import org.jspecify.annotations.Nullable;
 
 /** The responses to one call of {@code Acquire}. In whichever way the stream ends, it reports whether it has passed on a grant. */
-final class AcquireStage extends GraphStage<SourceShape<AcquireResponse>> {
+public final class AcquireStage extends GraphStage<SourceShape<AcquireResponse>> {
     /** A call that has begun. */
     @FunctionalInterface
-    interface Begun {
+    public interface Begun {
         void end(boolean hasDeliveredGrant);
     }
 
     private final Outlet<AcquireResponse> out = Outlet.create("acquire.out");
-    private final Function<LockWaiters.Listener, Begun> begin;
+    private final Function<AcquireListener, Begun> begin;
 
-    AcquireStage(Function<LockWaiters.Listener, Begun> begin) {
+    public AcquireStage(Function<AcquireListener, Begun> begin) {
         this.begin = begin;
     }
 
@@ -40,7 +40,7 @@ final class AcquireStage extends GraphStage<SourceShape<AcquireResponse>> {
         return new Logic();
     }
 
-    private final class Logic extends TimerGraphStageLogic implements LockWaiters.Listener {
+    private final class Logic extends TimerGraphStageLogic implements AcquireListener {
         private final AsyncCallback<Effect> inStage = createAsyncCallback(Effect::apply);
         private @Nullable Begun call;
         /** The response that waits for demand. A grant replaces a report of waiting. */

@@ -11,11 +11,13 @@ import io.aitta.api.keys.LeaseId;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.WriteService;
+import io.aitta.api.leases.LeaseService;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySlots;
-import io.aitta.kv.LeaseMembers;
 import io.aitta.kv.Operations;
+import io.aitta.kv.leases.LeaseWrites;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Write;
@@ -50,14 +52,12 @@ import java.util.function.Supplier;
  *
  * @param threads may wait for a read of the store
  */
-public record LeaseService(
+public record LeaseRecordService(
         Function<Call, ? extends Kv> kv,
         PartitionAccess partitions,
         Routing routing,
         RequestValidator validator,
         Executor threads) {
-    static final long MIN_LEASE_MILLIS = 1_000;
-    static final long MAX_LEASE_MILLIS = 86_400_000;
 
     /** How many leases a request id names. A later one is granted only when the earlier ones have ended. */
     private static final int LEASES_OF_REQUEST = 4;
@@ -69,11 +69,7 @@ public record LeaseService(
 
     public CompletionStage<GrantLeaseResponse> grant(GrantLeaseRequest request, Call call) {
         checkTable(request.getTable());
-        long millis = request.getLeaseMillis();
-        if (millis < MIN_LEASE_MILLIS || millis > MAX_LEASE_MILLIS) {
-            throw ApiException.inField(
-                    ErrorReason.BAD_LEASE, "lease_millis", "a lease must last between one second and one day");
-        }
+        LeaseService.check(request);
         var key = IdempotencyKey.ofRepeatable(request.getRequestId(), "request_id", call);
         return grant(request, key, 0, call)
                 .thenApply(id ->
@@ -127,30 +123,30 @@ public record LeaseService(
 
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request, Call call) {
         checkTable(request.getTable());
-        return own(request.getTable(), request.getLease(), call)
-                .map(keyLeases(() -> call)::keepAlive)
-                .orElseGet(() -> completedFuture(false))
-                .thenApply(isAlive ->
-                        KeepAliveResponse.newBuilder().setAlive(isAlive).build());
+        return keyLeases(() -> call)
+                .keepAlive(own(request.getTable(), request.getLease(), call))
+                .thenApply(isAlive -> KeepAliveResponse.newBuilder()
+                        .setAlive(isAlive)
+                        .setLeaseMillis(isAlive ? LeaseIds.millisOfOld(request.getLease()) : 0)
+                        .build());
     }
 
     public CompletionStage<RevokeLeaseResponse> revoke(RevokeLeaseRequest request, Call call) {
         checkTable(request.getTable());
-        var response = RevokeLeaseResponse.getDefaultInstance();
-        return own(request.getTable(), request.getLease(), call)
-                .map(keys -> keyLeases(() -> call).revoke(keys).thenApply(revoked -> response))
-                .orElseGet(() -> completedFuture(response));
+        return keyLeases(() -> call)
+                .revoke(own(request.getTable(), request.getLease(), call))
+                .thenApply(revoked -> RevokeLeaseResponse.getDefaultInstance());
     }
 
     private void checkTable(String name) {
         validator.writable(name, RequestHeader.getDefaultInstance(), routing.now());
     }
 
-    /** Empty for the lease of another user, which the caller cannot tell from one that has ended. */
-    private static Optional<LockKeys> own(String table, String lease, Call call) {
-        return Optional.of(LeaseId.parse(lease, "lease"))
-                .filter(id -> id.isOf(call.context().user()))
-                .map(id -> KeyLeases.keysOf(table, id));
+    private static LockKeys own(String table, String lease, Call call) {
+        return KeyLeases.keysOf(
+                table,
+                new LeaseId(
+                        LeaseId.parse(lease, "lease").requireOf(call.context().user())));
     }
 
     /** @param calls supplies the call of each step */
@@ -165,7 +161,7 @@ public record LeaseService(
             public CompletionStage<TransactionResponse> run(TransactionRequest request) {
                 Call call = calls.get();
                 if (request.getTable().equals(PartitionId.META.table())) {
-                    return LeaseService.this.run(request, call);
+                    return LeaseRecordService.this.run(request, call);
                 }
                 var writes = new WriteService(partitions, routing, validator);
                 return inTable(request.getTable(), call, routes -> writes.sendUnchecked(request, routes, call));
@@ -180,7 +176,7 @@ public record LeaseService(
 
             @Override
             public int recoveries() {
-                return LeaseService.this.recoveries();
+                return LeaseRecordService.this.recoveries();
             }
         });
     }
@@ -191,7 +187,7 @@ public record LeaseService(
 
     private CompletionStage<LeaseOutcome> write(
             TableRoutes table, LeaseOperation lease, IdempotencyKey key, Call call) {
-        var keys = LeaseMembers.keysOf(lease);
+        var keys = LeaseWrites.keysOf(lease);
         SlotRange slots = KeySlots.of(keys);
         byte[] operation = Operations.encode(
                 key.addTo(Operation.newBuilder().setLease(lease).setTable(validator.settings(table)), keys.getFirst()),
@@ -206,7 +202,7 @@ public record LeaseService(
     /** Runs a transaction in its table, which may be {@code _meta}. */
     CompletionStage<TransactionResponse> run(TransactionRequest request, Call call) {
         return step(() -> request.getTable().equals(PartitionId.META.table())
-                ? new MetaTable(partitions).run(request, call)
+                ? new MetaTable(partitions).runUnlessClosed(request, call)
                 : kv.apply(call).transaction(request));
     }
 

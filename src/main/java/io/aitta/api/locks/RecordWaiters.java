@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.api.leases.AcquireListener;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.ErrorReason;
@@ -36,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Deterministic, and not thread-safe: all methods and callbacks must run one after the other.
  */
-public final class LockWaiters {
+public final class RecordWaiters {
     /** How often a free lock is read while another node's waiter is first. */
     static final long POLL_NANOS = MILLISECONDS.toNanos(100);
 
@@ -79,24 +80,12 @@ public final class LockWaiters {
         Runnable awaitChange(ResponseHeader since, long delayNanos, Runnable then);
     }
 
-    /** Gets the responses of one call. */
-    public interface Listener {
-        /** The call has its place in the queue. */
-        void onWaiting();
-
-        void onAcquired(AcquireResponse response);
-
-        void onTimeout();
-
-        void onFailure(ApiException error);
-    }
-
     /** One call. */
     public static final class Waiter {
         private final Claim claim;
         private final String client;
         private final long waitNanos;
-        private final Listener listener;
+        private final AcquireListener listener;
         private long begunNanos;
         /** Whether a read of the lock has been sent since the call began. */
         private boolean hasRead;
@@ -113,7 +102,7 @@ public final class LockWaiters {
          * @param connection stands for the client, unless the claim names one
          * @param waitNanos {@link Long#MAX_VALUE} for no limit
          */
-        public Waiter(Claim claim, String connection, long waitNanos, Listener listener) {
+        public Waiter(Claim claim, String connection, long waitNanos, AcquireListener listener) {
             this.claim = claim;
             client = clientOf(claim).orElse(connection);
             this.waitNanos = waitNanos;
@@ -148,7 +137,7 @@ public final class LockWaiters {
     /** Only the node that has appended last shortens the queue, and only tries once. */
     private boolean hasAppended;
 
-    public LockWaiters(LockKeys keys, Environment environment) {
+    public RecordWaiters(LockKeys keys, Environment environment) {
         this.keys = keys;
         this.environment = environment;
         owner = environment.newOwner();

@@ -1,24 +1,33 @@
-package io.aitta.api.locks;
+package io.aitta.api.leases;
 
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Iterables;
 import io.aitta.Await;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.proto.v1.AcquireRequest;
 import io.aitta.proto.v1.AcquireResponse;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Claim;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DescribeLockRequest;
+import io.aitta.proto.v1.DescribeLockResponse;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.EndLockRequest;
 import io.aitta.proto.v1.GetRequest;
+import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.ListLocksRequest;
 import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.ObserveRequest;
 import io.aitta.proto.v1.ObserveResponse;
 import io.aitta.proto.v1.ReleaseRequest;
+import io.aitta.proto.v1.RenewAllRequest;
+import io.aitta.proto.v1.RenewAllResponse;
 import io.aitta.proto.v1.RenewRequest;
 import io.aitta.proto.v1.RenewResponse;
 import io.aitta.proto.v1.TableOptions;
@@ -37,7 +46,6 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -84,7 +92,7 @@ class LockServiceTest {
     }
 
     @Test
-    void aHundredWaitersGetTheLockInTheOrderOfArrivalForAFewLogEntriesEach() {
+    void aHundredWaitersGetTheLockInTheOrderOfArrivalForTwoLogEntriesEach() {
         long token = granted(acquire(claim("first"))).orElseThrow();
         long before = logIndex(table.name());
         long metaBefore = logIndex("_meta");
@@ -100,12 +108,12 @@ class LockServiceTest {
             token = next;
             release(claim("w" + i));
         }
-        assertThat(logIndex(table.name()) - before).isBetween(200L, 500L);
-        assertThat(logIndex("_meta") - metaBefore).isBetween(200L, 300L);
+        assertThat(logIndex(table.name()) - before).isBetween(201L, 220L);
+        assertThat(logIndex("_meta") - metaBefore).isLessThan(20);
         awaitNoKeys();
     }
 
-    /** The queue of the last name is in another slot than its lock. */
+    /** The last name has a brace, but no hash tag. */
     @ParameterizedTest
     @ValueSource(strings = {"plain", "a{tag}b", "b}"})
     void aCancelledCallGivesUpItsPlace(String name) throws Exception {
@@ -114,8 +122,7 @@ class LockServiceTest {
         try (var cancelled = Context.current().withCancellation()) {
             cancelled.call(() -> waiting(claim("cancelled")));
         }
-        Await.until(
-                "the queue is gone", () -> table.count(KeyRange.all()).await().keys() == 1);
+        Await.until("the queue is empty", () -> describe().getWaitersCount() == 0);
         var last = waiting(claim("last"));
         release(claim("first"));
 
@@ -190,30 +197,20 @@ class LockServiceTest {
     }
 
     @Test
-    void theWaitersOfAFailedNodeAreSkippedTogetherEvenForACallThatDoesNotWait() {
-        // With a grace period for each of these, the call would exceed its deadline.
-        String ofManyOwners = IntStream.range(0, 50)
-                .mapToObj(i -> "+ w" + i + " o" + i + "\n")
-                .collect(Collectors.joining());
-        table.set("lock{lock}.lock-queue", "+ a failed\n+ b failed\n+ c failed\n" + ofManyOwners)
-                .await();
-
-        assertThat(granted(acquire(claim("next"), 0))).isPresent();
-    }
-
-    @Test
-    void aRepeatedCallKeepsThePlaceThatItHadAtAFailedNode() {
+    void aRepeatedCallKeepsItsPlaceAndEndsTheEarlierCall() {
         granted(acquire(claim("first"))).orElseThrow();
-        table.set("lock{lock}.lock-queue", "+ moved failed\n").await();
+        var earlier = waiting(claim("moved"));
         waiting(claim("later"));
         var moved = waiting(claim("moved"));
+
+        assertThatThrownBy(() -> granted(earlier)).hasMessageContaining("has replaced this one");
         release(claim("first"));
 
         assertThat(granted(moved)).isPresent();
     }
 
     @Test
-    void aClientOfTheLastReleaseAndTheServiceExcludeEachOther() {
+    void aClaimOfClusterVersionSixHoldsTheLockUntilItsKeyIsGone() {
         table.set(key, "lock 0f8fad5b-d9cb-469f-a165-70867728950e 3600000ms old")
                 .await();
         table.expire(key, Duration.ofHours(2)).await();
@@ -225,24 +222,113 @@ class LockServiceTest {
     }
 
     @Test
-    void aLockFromBeforeTheUpgradeGetsALeaseRecordAtItsNextRenewal() {
-        table.set(key, LockKeys.textOf(claim("old")).toStringUtf8()).await();
-        table.expire(key, Duration.ofHours(2)).await();
+    void takingAndReleasingALockAreTwoLogEntriesAndARenewalIsNone() {
+        granted(acquire(claim("warm"))).orElseThrow();
+        release(claim("warm"));
+        long before = logIndex(table.name());
 
-        assertThat(renew(claim("old")).getHeld()).isTrue();
-        table.flush().await();
+        for (int i = 0; i < 50; i++) {
+            granted(acquire(claim("c" + i))).orElseThrow();
+            assertThat(renew(claim("c" + i)).getHeld()).isTrue();
+            release(claim("c" + i));
+        }
 
-        assertThat(granted(acquire(claim("next"), 0))).isEmpty();
+        // A few more may come from the partition's housekeeping.
+        assertThat(logIndex(table.name()) - before).isBetween(100L, 105L);
+    }
+
+    @Test
+    void theHolderAndTheWaitersAreShownInPagesAndNotAmongTheKeys() {
+        metadata.put(Metadata.Key.of("aitta-process", Metadata.ASCII_STRING_MARSHALLER), "77@here");
+        long token = granted(acquire(claim("first"))).orElseThrow();
+        List.of("a", "b", "c").forEach(id -> waiting(claim(id)));
+
+        var request = DescribeLockRequest.newBuilder()
+                .setTable(table.name())
+                .setKey(copyFromUtf8(key))
+                .setLimit(2);
+        var first = locking().describeLock(request.build());
+        var second = locking().describeLock(request.setCursor(first.getCursor()).build());
+
+        assertThat(first.getLock().getHolder().getClaim()).isEqualTo(claim("first"));
+        assertThat(first.getLock().getHolder().getOwner().getProcess()).isEqualTo("77@here");
+        assertThat(first.getLock().getHolder().getSinceMillis()).isPositive();
+        assertThat(first.getLock().getToken()).isEqualTo(token);
+        assertThat(first.getLock().getWaiters()).isEqualTo(3);
+        assertThat(first.getLock().getRemainingMillis()).isBetween(HOUR / 2, HOUR);
+        assertThat(first.getWaitersList())
+                .map(waiter -> waiter.getClaim().getId())
+                .containsExactly("a", "b");
+        assertThat(second.getWaitersList())
+                .map(waiter -> waiter.getClaim().getId())
+                .containsExactly("c");
+        assertThat(second.getCursor()).isEmpty();
+        assertThat(table.count(KeyRange.all()).await().keys()).isEqualTo(1);
+    }
+
+    @Test
+    void theLocksOfAPrefixAreListedOnceEach() {
+        var names = IntStream.range(0, 25).mapToObj(i -> "jobs/" + i).toList();
+        for (String name : Iterables.concat(names, List.of("other"))) {
+            key = name;
+            granted(acquire(claim("first"))).orElseThrow();
+        }
+
+        var listed = new ArrayList<String>();
+        var request = ListLocksRequest.newBuilder()
+                .setTable(table.name())
+                .setPrefix(copyFromUtf8("jobs/"))
+                .setLimit(4);
+        do {
+            var page = locking().listLocks(request.build());
+            assertThat(page.getLocksCount()).isLessThanOrEqualTo(4);
+            page.getLocksList().forEach(lock -> listed.add(lock.getKey().toStringUtf8()));
+            request.setCursor(page.getCursor());
+        } while (!request.getCursor().isEmpty());
+
+        assertThat(listed).containsExactlyInAnyOrderElementsOf(names);
+    }
+
+    @Test
+    void aBatchRenewsLocksAndLeasesOfAllPartitions() {
+        var request = RenewAllRequest.newBuilder().setTable(table.name());
+        var grant = GrantLeaseRequest.newBuilder()
+                .setTable(table.name())
+                .setLeaseMillis(HOUR)
+                .build();
+        for (String name : List.of("a", "b", "c", "d")) {
+            key = name;
+            granted(acquire(claim(name))).orElseThrow();
+            request.addLocksBuilder().setKey(copyFromUtf8(name)).setClaim(claim(name));
+            request.addLeases(KvGrpc.newBlockingStub(channel).grantLease(grant).getLease());
+        }
+        release(claim("d"));
+        request.addLeases(LeaseIds.of(7, 7));
+
+        var response = locking().renewAll(request.build());
+
+        var held = RenewAllResponse.Result.RESULT_HELD;
+        var lost = RenewAllResponse.Result.RESULT_LOST;
+        assertThat(response.getLocksList()).containsExactly(held, held, held, lost);
+        assertThat(response.getLeasesList()).containsExactly(held, held, held, held, lost);
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"flush", "delete", "older claim", "drop"})
+    @ValueSource(strings = {"flush", "delete", "older claim", "drop", "administrator"})
     void aLockWhoseKeyIsGoneIsFreeOnlyWhenItsHolderKnows(String how) {
         granted(acquire(claim("first"))).orElseThrow();
         switch (how) {
             case "flush" -> table.flush().await();
             case "delete" -> table.delete(key).await();
             case "older claim" -> table.set(key, "lock older 1000ms ").await();
+            case "administrator" -> {
+                var end = EndLockRequest.newBuilder().setTable(table.name()).setKey(copyFromUtf8(key));
+                assertThat(locking().endLock(end.setClaimId("other").build()).getEnded())
+                        .isFalse();
+                assertThat(locking().endLock(end.setClaimId("first").build()).getEnded())
+                        .isTrue();
+                assertThat(describe().getLock().getIsEnding()).isTrue();
+            }
             default -> {
                 var admin = aitta.client().admin();
                 admin.dropTable(
@@ -284,10 +370,7 @@ class LockServiceTest {
         waiting(claim("next"));
         renew(claim("first"));
 
-        var keys = new LockKeys(table.name(), copyFromUtf8(key));
-        var read = keys.read().addThenOperations(LockKeys.get(keys.queueKey()));
-        assertThat(KvGrpc.newBlockingStub(channel).transaction(read.build()).getResultsList())
-                .allMatch(found -> found.getExisted() && !found.hasRemainingMillis());
+        assertThat(table.timeToLive(key).await().orElseThrow().remaining()).isEmpty();
     }
 
     @Test
@@ -355,6 +438,14 @@ class LockServiceTest {
         assertThatThrownBy(
                         () -> renew(claim("a").toBuilder().setLeaseMillis(999).build()))
                 .hasMessageContaining("between one second and one day");
+    }
+
+    private DescribeLockResponse describe() {
+        return locking()
+                .describeLock(DescribeLockRequest.newBuilder()
+                        .setTable(table.name())
+                        .setKey(copyFromUtf8(key))
+                        .build());
     }
 
     private Iterator<ObserveResponse> observe() {

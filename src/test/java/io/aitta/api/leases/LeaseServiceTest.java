@@ -1,4 +1,4 @@
-package io.aitta.api.locks;
+package io.aitta.api.leases;
 
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static io.aitta.api.Rejections.rejected;
@@ -17,6 +17,7 @@ import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteRequest;
+import io.aitta.proto.v1.DescribeLeaseRequest;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExpireRequest;
@@ -25,6 +26,8 @@ import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.IncrementRequest;
 import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.LeaseInfo;
+import io.aitta.proto.v1.ListLeasesRequest;
 import io.aitta.proto.v1.MultiDeleteRequest;
 import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.MultiSetRequest;
@@ -36,6 +39,7 @@ import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TimeToLiveRequest;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.redis.port.RespClient;
@@ -57,7 +61,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Plain stubs use the leases of a real node. */
-class KeyLeasesTest {
+class LeaseServiceTest {
     private static final long HOUR = 3_600_000;
 
     @RegisterExtension
@@ -114,6 +118,7 @@ class KeyLeasesTest {
                         .map(Event::getVersion))
                 .hasSize(4)
                 .containsOnly(events.getLast().getVersion());
+        assertThat(events).allMatch(event -> event.getLeaseEnded() == (event.getKind() == Event.Kind.KIND_DELETE));
     }
 
     @Test
@@ -127,9 +132,7 @@ class KeyLeasesTest {
             return !multiSet(brief[0], List.of("goes")).getWrites(0).hasError();
         });
 
-        var record = new LockKeys(table.name(), LeaseKeys.of(brief[0])).lease();
-        var get = GetRequest.newBuilder().setTable(record.table()).setKey(record.key());
-        Await.until("the record is gone", () -> !kv().get(get.build()).getFound());
+        Await.until("the lease is gone", () -> leases().size() == 1);
         assertThat(keys()).containsExactly("stays");
         assertThat(leases()).containsExactly(lease);
         assertThatThrownBy(() -> set("late", brief[0])).hasMessageContaining("NOT_FOUND");
@@ -167,6 +170,122 @@ class KeyLeasesTest {
         assertThat(keys()).containsExactly("moved", "recreated", "replaced");
         revoke(other);
         assertThat(keys()).containsExactly("recreated", "replaced");
+    }
+
+    @Test
+    void aLeaseBesideItsKeyTakesThreeLogEntriesAndAKeepAliveNone() {
+        var request = GrantLeaseRequest.newBuilder()
+                .setTable(table.name())
+                .setLeaseMillis(HOUR)
+                .setBeside(copyFromUtf8("k"))
+                .build();
+        long before =
+                kv().set(request("k", "").build()).getHeader().getPositions(0).getIndex();
+
+        for (int i = 0; i < 50; i++) {
+            String lease = kv().grantLease(request).getLease();
+            set("k", lease);
+            assertThat(isAlive(lease)).isTrue();
+            revoke(lease);
+        }
+
+        assertThat(keys()).isEmpty();
+        // A few more may come from the partition's housekeeping.
+        assertThat(kv().set(request("k", "").build())
+                                .getHeader()
+                                .getPositions(0)
+                                .getIndex()
+                        - before)
+                .isBetween(151L, 156L);
+    }
+
+    @Test
+    void readsShowAKeysLeaseAndAWriteCanKeepIt() {
+        String lease = grant(HOUR);
+        multiSet(lease, List.of("a", "b", "c"));
+        var key = copyFromUtf8("a");
+        var transaction = TransactionRequest.newBuilder().setTable(table.name());
+        transaction
+                .addThenOperationsBuilder()
+                .getSetBuilder()
+                .setKey(copyFromUtf8("b"))
+                .setKeepLease(true);
+        transaction.addThenOperationsBuilder().getGetBuilder().setKey(key);
+
+        kv().set(request("a", "").setKeepLease(true).build());
+        kv().set(request("new", "").setKeepLease(true).build());
+        try (var redis = redis()) {
+            redis.call("SET", "c", "x", "KEEPTTL");
+        }
+
+        assertThat(kv().transaction(transaction.build()).getResults(1).getLease())
+                .isEqualTo(lease);
+        assertThat(kv().get(GetRequest.newBuilder()
+                                .setTable(table.name())
+                                .setKey(key)
+                                .build())
+                        .getLease())
+                .isEqualTo(lease);
+        assertThat(kv().timeToLive(TimeToLiveRequest.newBuilder()
+                                .setTable(table.name())
+                                .setKey(key)
+                                .build())
+                        .getLease())
+                .isEqualTo(lease);
+        assertThat(kv().multiGet(MultiGetRequest.newBuilder()
+                                .setTable(table.name())
+                                .addKeys(key)
+                                .build())
+                        .getReads(0)
+                        .getLease())
+                .isEqualTo(lease);
+        assertThat(kv().scanPage(ScanRequest.newBuilder()
+                                .setTable(table.name())
+                                .setOrdered(true)
+                                .build())
+                        .getEntriesList())
+                .map(ScanEntry::getLease)
+                .containsExactly(lease, lease, lease, "");
+        assertThatThrownBy(() -> kv().set(request("a", lease).setKeepLease(true).build()))
+                .hasMessageContaining("either names a lease");
+        revoke(lease);
+        assertThat(keys()).containsExactly("new");
+    }
+
+    @Test
+    void leasesAndTheirKeysAreListedInPages() {
+        var granted = IntStream.range(0, 12).mapToObj(i -> grant(HOUR)).toList();
+        multiSet(granted.getFirst(), List.of("e", "d", "c", "b", "a"));
+        set("c", "");
+
+        var listed = new ArrayList<LeaseInfo>();
+        var list = ListLeasesRequest.newBuilder().setTable(table.name()).setLimit(5);
+        do {
+            var page = kv().listLeases(list.build());
+            listed.addAll(page.getLeasesList());
+            list.setCursor(page.getCursor());
+        } while (!list.getCursor().isEmpty());
+        var keys = new ArrayList<ByteString>();
+        var describe = DescribeLeaseRequest.newBuilder()
+                .setTable(table.name())
+                .setLease(granted.getFirst())
+                .setLimit(2);
+        do {
+            var page = kv().describeLease(describe.build());
+            keys.addAll(page.getKeysList());
+            describe.setCursor(page.getCursor());
+        } while (!describe.getCursor().isEmpty());
+
+        assertThat(listed).map(LeaseInfo::getLease).containsExactlyInAnyOrderElementsOf(granted);
+        assertThat(listed)
+                .allMatch(lease -> lease.getRemainingMillis() > HOUR / 2
+                        && !lease.getOwner().getAddress().isEmpty());
+        assertThat(keys).map(ByteString::toStringUtf8).containsExactly("a", "b", "d", "e");
+        assertThatThrownBy(
+                        () -> kv().listLeases(list.setCursor(copyFromUtf8("x")).build()))
+                .hasMessageContaining("the cursor is not");
+        revoke(granted.getFirst());
+        assertThatThrownBy(() -> kv().describeLease(describe.build())).hasMessageContaining("NOT_FOUND");
     }
 
     @Test
@@ -219,7 +338,7 @@ class KeyLeasesTest {
         assertThatThrownBy(() -> grant(999)).hasMessageContaining("between one second and one day");
         assertThatThrownBy(() -> grant(-1)).hasMessageContaining("between one second and one day");
         assertThatThrownBy(() -> isAlive("")).hasMessageContaining("INVALID_ARGUMENT");
-        assertThatThrownBy(() -> set("k", "mine")).hasMessageContaining("32 hexadecimal digits");
+        assertThatThrownBy(() -> set("k", "mine")).hasMessageContaining("hexadecimal digits");
         assertThatThrownBy(() -> set("k", "0".repeat(32))).hasMessageContaining("NOT_FOUND");
 
         String lease = grant(HOUR);
@@ -284,7 +403,7 @@ class KeyLeasesTest {
     void noRedisCommandReachesTheKeyOfALease(boolean isSplit) {
         String lease = leaseWithOneKey(isSplit);
         String key = LeaseKeys.of(lease).toString(ISO_8859_1);
-        String prefix = LeaseKeys.SPAN.from().toString(ISO_8859_1);
+        String prefix = key.substring(0, key.length() - lease.length());
         try (var redis = redis()) {
             for (String command : List.of(
                     "DEL KEY",
@@ -324,7 +443,7 @@ class KeyLeasesTest {
     @ValueSource(booleans = {false, true})
     void noRangeHasTheKeyOfALease(boolean isSplit) {
         String lease = leaseWithOneKey(isSplit);
-        ByteString prefix = LeaseKeys.SPAN.from();
+        ByteString prefix = LeaseKeys.CURRENT.from();
         var count = CountRequest.newBuilder().setTable(table.name());
         var range = count.getRangeBuilder().setPrefix(prefix).build();
         var transaction = TransactionRequest.newBuilder().setTable(table.name());

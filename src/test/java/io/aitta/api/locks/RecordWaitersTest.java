@@ -4,6 +4,7 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.leases.AcquireListener;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.AcquireResponse;
@@ -19,7 +20,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** What an acquisition writes, and the limit on lease records, which a real node would take thousands of locks to reach. */
-class LockWaitersTest implements LockWaiters.Environment, LockWaiters.Listener {
+class RecordWaitersTest implements RecordWaiters.Environment, AcquireListener {
     private static final LockKeys LOCK = new LockKeys("jobs", copyFromUtf8("a"));
     private static final Claim CLAIM =
             Claim.newBuilder().setId("c").setLeaseMillis(10_000).build();
@@ -45,7 +46,7 @@ class LockWaitersTest implements LockWaiters.Environment, LockWaiters.Listener {
 
     @Test
     void aCallReadsAFreeLockWithoutALogEntry() {
-        new LockWaiters(LOCK, this).add(new LockWaiters.Waiter(CLAIM, "", Long.MAX_VALUE, this));
+        new RecordWaiters(LOCK, this).add(new RecordWaiters.Waiter(CLAIM, "", Long.MAX_VALUE, this));
 
         assertThat(Operations.onlyReads(Operation.newBuilder().setTransaction(sent)))
                 .isTrue();
@@ -60,7 +61,7 @@ class LockWaitersTest implements LockWaiters.Environment, LockWaiters.Listener {
     }
 
     private void acquire(long tableBytes) {
-        new LockWaiters(LOCK, this).add(new LockWaiters.Waiter(CLAIM, "", 0, this));
+        new RecordWaiters(LOCK, this).add(new RecordWaiters.Waiter(CLAIM, "", 0, this));
         var missing = TransactionResult.getDefaultInstance();
         var freeLock = TransactionResponse.newBuilder()
                 .setSucceeded(true)

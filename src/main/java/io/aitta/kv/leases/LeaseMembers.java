@@ -1,29 +1,30 @@
-package io.aitta.kv;
+package io.aitta.kv.leases;
 
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.LeaseKeys;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
-import io.aitta.proto.record.v1.LeaseOperation;
-import io.aitta.proto.record.v1.LeaseOutcome;
+import io.aitta.proto.record.v1.StoredLease;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.BiPredicate;
 
 /**
- * The keys of one lease, for the duration of one write. They are listed in a set at the lease's {@linkplain LeaseKeys own key}. The set
+ * The row of one lease, for the duration of one operation. It is a set at a {@linkplain LeaseKeys reserved key}, which
  * has a {@link Member} for each time that a key was attached, and an empty element that keeps it in existence.
  *
  * <p>A key <em>belongs</em> to the lease while its own row has the lease's tag. A write that replaces or deletes the key drops that tag,
@@ -31,7 +32,7 @@ import java.util.function.BiPredicate;
  * members, which a full list drops to make room.
  *
  * <p>A coordinator fetches the rows of declared keys together, and needs a round trip for any other row. So attaching a key reads only
- * that key and the set's header, and the deletion declares the keys that {@link #close} has returned.
+ * that key and the set's header, and the deletion declares the keys that {@link #keys} has returned.
  */
 public final class LeaseMembers {
     public static final int MAX_KEYS = 20_000;
@@ -48,8 +49,8 @@ public final class LeaseMembers {
     /** How many stale members it drops at once, if it needs no more. Dropping all would leave long runs without any. */
     private static final int DROPPED = 16;
 
-    /** The bits of {@code StoredValue.lease} with the end of the member's number. The other bits are the lease's tag. */
-    private static final long NUMBER_BITS = 0xffff;
+    /** The metadata begins with the number of the next member, and the size of all members. A {@link StoredLease} follows. */
+    private static final int COUNTERS_BYTES = Long.BYTES + Integer.BYTES;
 
     private static final ByteString FIRST_MEMBER = Elements.after(ByteString.EMPTY);
 
@@ -70,8 +71,9 @@ public final class LeaseMembers {
                     .concat(key));
         }
 
-        long number() {
-            return BigEndian.decode(name, NUMBER_AT, Long.BYTES);
+        /** The {@code StoredValue.lease} of the key, for as long as this member is not stale. */
+        long stored(long tag) {
+            return LeaseIds.stored(tag, BigEndian.decode(name, NUMBER_AT, Long.BYTES), name.byteAt(NUMBER_AT - 1));
         }
 
         ByteString key() {
@@ -86,83 +88,103 @@ public final class LeaseMembers {
     private final KeySpace keys;
     private final ByteString ownKey;
 
-    /** Never 0. It is stored, so its function must never change. */
     private final long tag;
-
     private final Elements list;
 
-    // These two are the set's metadata. A closed list has none, and takes no further member.
+    // These three are the set's metadata. A closed list has none, and takes no further member.
     private long nextNumber;
     private long bytes;
+    private StoredLease terms = StoredLease.getDefaultInstance();
 
-    private LeaseMembers(KeySpace keys, String lease) throws Rejected {
+    LeaseMembers(KeySpace keys, String lease) throws Rejected {
+        this(keys, lease, Elements.open(keys, LeaseKeys.of(lease), VALUE_TYPE_SET, 0));
+    }
+
+    LeaseMembers(KeySpace keys, String lease, Elements list) {
         this.keys = keys;
+        this.list = list;
         ownKey = LeaseKeys.of(lease);
-        tag = (Hashing.murmur3_128().hashString(lease, UTF_8).asLong() << Short.SIZE) | Long.MIN_VALUE;
-        list = Elements.open(keys, ownKey, VALUE_TYPE_SET, 0);
+        tag = LeaseIds.tagOf(lease);
         if (isOpen()) {
             nextNumber = BigEndian.decode(list.metadata(), 0, Long.BYTES);
             bytes = BigEndian.decode(list.metadata(), Long.BYTES, Integer.BYTES);
+            terms = termsIn(list.metadata(), lease, keys.rows());
         }
     }
 
-    private boolean isOpen() {
+    /** @param metadata that of an open list */
+    static StoredLease termsIn(ByteString metadata, String lease, RowReader rows) {
+        var stored = rows.parse(
+                StoredLease.parser(), metadata.substring(COUNTERS_BYTES).toByteArray());
+        return LeaseIds.isOld(lease)
+                ? stored.toBuilder().setLeaseMillis(LeaseIds.millisOfOld(lease)).build()
+                : stored;
+    }
+
+    /** Whether a row at a reserved key is that of a lease, and not a client's value from release 0.6.0, which must not be deleted. */
+    static boolean isLease(ByteString key, StoredValue header) {
+        return ValueTypes.of(header) == VALUE_TYPE_SET && LeaseIds.isValid(LeaseKeys.idIn(key));
+    }
+
+    /** Empty if the lease has no row. */
+    static Optional<LeaseMembers> find(KeySpace keys, String lease) {
+        ByteString key = LeaseKeys.of(lease);
+        return keys.get(key)
+                .filter(header -> isLease(key, header))
+                .map(header -> Elements.of(keys, key, header))
+                .filter(list -> list.get(ByteString.EMPTY).isPresent())
+                .map(list -> new LeaseMembers(keys, lease, list));
+    }
+
+    boolean isOpen() {
         return !list.metadata().isEmpty();
     }
 
+    StoredLease terms() {
+        return terms;
+    }
+
+    /** An old lease has its user in its id, which the node has checked. */
+    boolean isOf(String user) {
+        return !terms.hasOwner() || terms.getOwner().getUser().equals(user);
+    }
+
+    /** The number of members, some of which may be stale. */
+    long size() {
+        return Math.max(0, list.size() - 1);
+    }
+
+    /** Creates the row if there is none. */
+    void save(StoredLease next) {
+        if (list.size() == 0) {
+            list.insert(ByteString.EMPTY, ByteString.EMPTY);
+        }
+        terms = next;
+        list.touch();
+        saveOpen();
+    }
+
     private void saveOpen() {
-        list.setMetadata(BigEndian.encode(nextNumber, Long.BYTES).concat(BigEndian.encode(bytes, Integer.BYTES)));
+        var stored = tag < 0 ? terms.toBuilder().clearLeaseMillis().build() : terms;
+        list.setMetadata(BigEndian.encode(nextNumber, Long.BYTES)
+                .concat(BigEndian.encode(bytes, Integer.BYTES))
+                .concat(stored.toByteString()));
         list.save(KeyspaceEvent.SILENT);
     }
 
-    /** The keys that an operation declares. */
-    public static List<ByteString> keysOf(LeaseOperation operation) {
-        var all = new ArrayList<>(List.of(LeaseKeys.of(operation.getId())));
-        all.addAll(operation.getDelete().getKeysList());
-        return all;
-    }
-
-    static LeaseOutcome run(KeySpace keys, LeaseOperation operation) throws Rejected {
-        if (operation.hasClose() && !exists(keys, LeaseKeys.of(operation.getId()))) {
-            return LeaseOutcome.getDefaultInstance();
-        }
-        var members = new LeaseMembers(keys, operation.getId());
-        var outcome = LeaseOutcome.newBuilder();
-        switch (operation.getStepCase()) {
-            case CREATE -> members.create();
-            case CLOSE -> outcome.addAllKeys(members.close());
-            case DELETE -> members.delete(operation.getDelete());
-            case STEP_NOT_SET -> throw new AssertionError("an operation without a step is rejected earlier");
-        }
-        return outcome.setVersion(keys.versionOf(members.ownKey)).build();
-    }
-
-    /** Also false if the key holds a client's value from release 0.6.0, which the end of a lease must not delete. */
-    private static boolean exists(KeySpace keys, ByteString ownKey) {
-        return keys.get(ownKey)
-                .filter(header -> ValueTypes.of(header) == VALUE_TYPE_SET)
-                .flatMap(header -> Elements.of(keys, ownKey, header).get(ByteString.EMPTY))
-                .isPresent();
-    }
-
-    private void create() {
-        if (list.size() == 0) {
-            list.insert(ByteString.EMPTY, ByteString.EMPTY);
-            saveOpen();
-        }
-    }
-
-    /** Sets a key, and attaches it to a lease. */
-    static void put(KeySpace keys, String lease, ByteString key, ByteString value, long expiresAtMillis)
+    /** Sets a key, and attaches it to a lease of this user. */
+    public static void put(
+            KeySpace keys, String lease, String user, ByteString key, ByteString value, long expiresAtMillis)
             throws Rejected {
-        keys.putLeased(key, value, expiresAtMillis, new LeaseMembers(keys, lease).add(key, value.size()));
+        var members = new LeaseMembers(keys, lease);
+        if (!members.isOpen() || !members.isOf(user)) {
+            throw new Rejected(ErrorReason.LEASE_NOT_FOUND, NOT_FOUND);
+        }
+        keys.putLeased(key, value, expiresAtMillis, members.add(key, value.size()));
     }
 
     /** Returns the key's new {@code StoredValue.lease}. */
     private long add(ByteString key, int valueBytes) throws Rejected {
-        if (!isOpen()) {
-            throw new Rejected(ErrorReason.LEASE_NOT_FOUND, NOT_FOUND);
-        }
         // The end of the lease reads only the header of a larger value.
         int counted = Math.min(valueBytes, Chunks.MAX_UNCHUNKED);
         var old = keys.get(key).filter(this::belongs);
@@ -176,15 +198,11 @@ public final class LeaseMembers {
         list.insert(member.name, ByteString.EMPTY);
         bytes += member.bytes();
         saveOpen();
-        return leaseOf(member);
+        return member.stored(tag);
     }
 
     private boolean belongs(StoredValue row) {
-        return (row.getLease() & ~NUMBER_BITS) == tag;
-    }
-
-    private long leaseOf(Member member) {
-        return tag | (member.number() & NUMBER_BITS);
+        return LeaseIds.tagIn(row.getLease()) == tag;
     }
 
     private boolean isOverfull(Member added) {
@@ -204,7 +222,7 @@ public final class LeaseMembers {
         }
         List<Member> stale = sample.stream()
                 .filter(member ->
-                        keys.get(member.key()).map(StoredValue::getLease).orElse(0L) != leaseOf(member))
+                        keys.get(member.key()).map(StoredValue::getLease).orElse(0L) != member.stored(tag))
                 .toList();
         for (int i = 0; i < stale.size() && (i < DROPPED || isOverfull(added)); i++) {
             list.remove(stale.get(i).name);
@@ -221,29 +239,32 @@ public final class LeaseMembers {
         }
     }
 
-    /** Returns all keys that may belong to the lease, which takes no more from now on. */
-    private List<ByteString> close() {
+    /** All keys that may belong to the lease, some perhaps twice. */
+    List<ByteString> keys() {
         var found = new ArrayList<ByteString>();
         list.visit(FIRST_MEMBER, null, false, (name, empty) -> {
             keys.hold(name.size());
             return found.add(new Member(name).key());
         });
-        list.setMetadata(ByteString.EMPTY);
-        list.save(KeyspaceEvent.SILENT);
         return found;
     }
 
-    private void delete(LeaseOperation.Deletion deletion) {
-        if (keys.versionOf(ownKey) != deletion.getVersion()) {
-            return;
-        }
-        for (ByteString key : deletion.getKeysList()) {
+    /** The lease takes no further key. */
+    void close() {
+        list.setMetadata(ByteString.EMPTY);
+        list.save(KeyspaceEvent.SILENT);
+    }
+
+    /** Deletes those of these keys that belong to the lease. */
+    void deleteKeys(List<ByteString> members) {
+        for (ByteString key : members) {
             if (keys.get(key).filter(this::belongs).isPresent()) {
-                keys.delete(key);
+                keys.deleteLeased(key);
             }
         }
-        if (deletion.getIsLast()) {
-            keys.delete(ownKey, KeyspaceEvent.SILENT);
-        }
+    }
+
+    void deleteRow() {
+        keys.delete(ownKey, KeyspaceEvent.SILENT);
     }
 }

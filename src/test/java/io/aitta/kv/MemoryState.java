@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.HeapBudget;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.EffectsCodec;
@@ -79,6 +81,8 @@ public final class MemoryState implements RowReader {
     boolean announcesExpired;
 
     boolean hasPreviousValues;
+    long recoveryEpoch;
+    HeapBudget heap = new HeapBudget();
 
     private long nanos;
 
@@ -112,6 +116,8 @@ public final class MemoryState implements RowReader {
             evaluator = new EvaluatorBuilder(this, applied.build())
                     .timedBy(new TimeLimit(limitNanos, this::nanos))
                     .withSessionLimits(limits)
+                    .inRecoveryEpoch(recoveryEpoch)
+                    .chargedTo(heap)
                     .withEvents(() -> new EventOptions(announcesExpired, hasPreviousValues))
                     .build();
         }
@@ -177,6 +183,14 @@ public final class MemoryState implements RowReader {
 
     private long nanos() {
         return nanos += tickNanos;
+    }
+
+    /** The timers of the current evaluator, which this creates if there is none. */
+    LeaseTimers leases() {
+        if (evaluator == null) {
+            apply(timestampMillis, Operations.removeExpired(1));
+        }
+        return evaluator.leases();
     }
 
     /** Continues with a new evaluator, as after a failover. Uncommitted entries are lost. */

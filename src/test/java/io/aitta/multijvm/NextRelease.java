@@ -35,7 +35,7 @@ final class NextRelease {
                     REGISTRY.since(Feature.NEXT).add("%s", 2, GROW, Keys.ONE,
                             call -> keys -> named("incr").runNested(named("incr").with(call.from(1)), call.table(), keys));
                     """.formatted(COMMAND)),
-            new Edit("kv/KeyWrites", "checks.lease(request.getLease(), \"lease\");", """
+            new Edit("kv/KeyWrites", "checks.key(request.getKey(), \"key\");", """
                     $0
                     if (request.getKey().toStringUtf8().equals("%s")) checks.feature(io.aitta.common.Feature.NEXT, "key");
                     """.formatted(GATED_NAME)),

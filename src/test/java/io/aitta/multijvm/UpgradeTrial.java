@@ -131,6 +131,12 @@ public final class UpgradeTrial {
         try (var upgraded = newCluster("upgraded")) {
             cluster = upgraded;
             step("fill " + previous.name() + " and back up", this::fillAndBackUp);
+            aitta(previous, "table", "create", "leased", "--partitions", "2");
+            var registered = cluster.client(TIMEOUT).table("leased");
+            var lease = registered.lease(Duration.ofSeconds(20));
+            registered
+                    .set("registered", "here", SetOptions.DEFAULT.attachedTo(lease))
+                    .await();
             step("upgrade to " + current.name(), () -> rollTo(current, "upgraded"));
             step("downgrade to " + previous.name(), () -> rollTo(previous, "downgraded"));
             step("upgrade again", () -> rollTo(current, "upgraded-again"));
@@ -138,6 +144,16 @@ public final class UpgradeTrial {
             step("use a snapshot and a lease", this::useSnapshotAndLease);
             step("watch the balancer", this::watchBalancer);
             step("split tables", this::splitTables);
+            step("end a lease of " + previous.name(), () -> {
+                assertThat(lease.isHeld()).as("the lease is held").isTrue();
+                assertThat(registered.exists("registered").await())
+                        .as("its key exists")
+                        .isTrue();
+                lease.close();
+                assertThat(registered.exists("registered").await())
+                        .as("its key is left")
+                        .isFalse();
+            });
             step("pass the locks on", () -> List.of(Language.values()).forEach(this::passLockOn));
             step("restore into the upgraded cluster", this::restoreUnderOtherNames);
             step("check the history", () -> load.verify());

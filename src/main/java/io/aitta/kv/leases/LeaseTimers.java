@@ -237,7 +237,9 @@ public final class LeaseTimers {
     synchronized void renewPlace(Name name) {
         var timer = timers.get(name);
         if (timer == null && !isClosed) {
-            start(name, Kind.PLACE, PLACE_NANOS, 0);
+            // Either an earlier primary has given the place, or its removal is on the way. Then this timer soon runs
+            // out.
+            start(name, Kind.PLACE, 2 * SILENCE_NANOS, 0);
         } else if (timer != null && !timer.isOver && !timer.isHeld()) {
             timer.restart(clock.getAsLong());
         }
@@ -289,7 +291,7 @@ public final class LeaseTimers {
 
     synchronized boolean isSilent(Name place) {
         var timer = timers.get(place);
-        return clock.getAsLong() - (timer == null ? createdNanos : timer.renewedNanos) > SILENCE_NANOS;
+        return clock.getAsLong() - (timer == null ? createdNanos : timer.renewedNanos) >= SILENCE_NANOS;
     }
 
     /** The age that the write with this version should log; empty if none is due. Renewals need a write from now on. */

@@ -1,21 +1,20 @@
 package io.aitta.partition.load;
 
-import io.aitta.common.Feature;
-import io.aitta.proto.record.v1.Holders;
-import com.google.common.collect.Iterables;
-import io.aitta.kv.rows.LeaseIds;
-import io.aitta.topology.LockPauses;
-import io.aitta.common.SlotRange;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.ScanQuery;
 import io.aitta.partition.replica.requests.ScanReply;
+import io.aitta.proto.record.v1.Holders;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.record.v1.OpenGeneration;
 import io.aitta.proto.record.v1.Operation;
@@ -26,6 +25,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FinishLoadRequest;
 import io.aitta.proto.v1.LoadMode;
 import io.aitta.topology.LoadInfo;
+import io.aitta.topology.LockPauses;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import java.util.List;
@@ -113,8 +113,9 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                 .setReportsHolders(!load.isMerge() && Feature.LEASE_TIMERS.isEnabledAt(now.clusterVersion()));
         return requireEmptyIfNeeded(load, old, calls)
                 .thenCompose(empty -> seal(old, all, calls))
-                .thenCompose(sealed -> open(load, sealed, all.getReportsHolders(), calls)
-                        .thenCompose(opened -> submit(withMutexesOf(sealed, command().setCommitSwitch(load.switchEpoch())))))
+                .thenCompose(report -> open(load, report, all.getReportsHolders(), calls)
+                        .thenCompose(
+                                opened -> submit(withMutexesOf(report, command().setCommitSwitch(load.switchEpoch())))))
                 .exceptionallyCompose(failure -> abort(load)
                         .handle((aborted, alsoFailed) -> failure)
                         .thenCompose(CompletableFuture::failedFuture));
@@ -188,14 +189,21 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                     .addAllArguments(command.getArgumentsList());
         }
         return CompletableFuture.allOf(load.partitions().stream()
-                .map(partition -> calls.send(partition.id(), Operation.newBuilder().setOpen(endsOtherLeases ? open.setAlive(leasesIn(partition.slots(), old)) : open))
+                .map(partition -> calls.send(
+                                partition.id(),
+                                Operation.newBuilder()
+                                        .setOpen(
+                                                endsOtherLeases
+                                                        ? open.setAlive(leasesIn(partition.slots(), old))
+                                                        : open))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }
 
     private static Holders.Builder leasesIn(SlotRange slots, Sealed old) {
         return Holders.newBuilder()
-                .addAllLeases(Iterables.filter(old.getHolders().getLeasesList(), tag -> slots.contains(LeaseIds.slotOf(tag))));
+                .addAllLeases(Iterables.filter(
+                        old.getHolders().getLeasesList(), tag -> slots.contains(LeaseIds.slotOf(tag))));
     }
 
     /** Has a deadline of its own, because the attempt may have failed for lack of time. */

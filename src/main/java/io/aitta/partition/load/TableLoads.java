@@ -217,10 +217,16 @@ public record TableLoads(
      */
     public static CompletionStage<LoadCommand> sealForDrop(
             PartitionAccess partitions, Topology topology, LoadInfo drop, long switchEpoch, long deadlineNanos) {
-        var command = LoadCommand.newBuilder().setTable(drop.name()).setGeneration(drop.generation()).setDrop(switchEpoch);
+        var command = LoadCommand.newBuilder()
+                .setTable(drop.name())
+                .setGeneration(drop.generation())
+                .setDrop(switchEpoch);
         return new LoadCalls(partitions, deadlineNanos)
-                .seal(topology.partitionsOf(drop.name()), Seal.newBuilder().setAllEpoch(switchEpoch).setReportsHolders(true))
-                .thenApply(sealed -> GenerationSwitch.withMutexesOf(sealed, command).build());
+                .seal(
+                        topology.partitionsOf(drop.name()),
+                        Seal.newBuilder().setAllEpoch(switchEpoch).setReportsHolders(true))
+                .thenApply(report ->
+                        GenerationSwitch.withMutexesOf(report, command).build());
     }
 
     private static ByteString firstRowOf(SlotRange slots) {

@@ -83,9 +83,7 @@ final class ShellLocks {
     ShellLocks(ShellWorld world) {
         this.world = world;
         clients = IntStream.range(0, CLIENTS).mapToObj(unused -> new Client()).toList();
-        // A short lease would wake the first waiter in time, whatever else is late.
-        leaseMillis = world.hasTrouble ? 1_000 : 10_000;
-        fifth = leaseMillis * MILLI / 5;
+
         if (world.planted == ShellBug.LOCK_ENDS_WITH_ITS_KEY) {
             disturbance = Disturbance.WIPES;
         } else if (world.planted == ShellBug.DROP_FREES_LOCK) {
@@ -96,6 +94,9 @@ final class ShellLocks {
             disturbance = world.pick(
                     world.hasOnlyLocks ? List.of(Disturbance.values()) : List.of(Disturbance.NONE, Disturbance.WIPES));
         }
+        // A short lease would hide a waiter that oversleeps, and would end before a new table has a primary.
+        leaseMillis = !world.hasTrouble ? 10_000 : disturbance == Disturbance.DROPS ? 3_000 : 1_000;
+        fifth = leaseMillis * MILLI / 5;
         table = disturbance == Disturbance.DROPS ? "locks" : ShellOrchestrator.TABLE;
         expirations = new ShellExpirations(world);
     }
@@ -398,7 +399,7 @@ final class ShellLocks {
             lastHolder = claim;
             holds++;
             heldUntilNanos = fromNanos + 4 * fifth;
-            if (fails(0.1)) {
+            if (fails(disturbance == Disturbance.DROPS ? 0.4 : 0.1)) {
                 world.time.after(5 * fifth, this::beginClaim);
                 return;
             }

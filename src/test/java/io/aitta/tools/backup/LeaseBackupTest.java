@@ -6,14 +6,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.client.Lease;
+import io.aitta.proto.v1.DescribeLockRequest;
 import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.proto.v1.MultiSetRequest;
+import io.aitta.proto.v1.RenewRequest;
 import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.tools.backup.restore.Restore;
 import io.aitta.tools.backup.restore.RowsAtCut;
+import io.aitta.tools.cli.Shell;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -25,8 +30,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -92,6 +99,59 @@ class LeaseBackupTest extends BackupFixture {
         restore(1);
         revoke(alive);
         assertThat(keys()).containsExactly("detached");
+    }
+
+    @Test
+    @Tag("slow")
+    void aRestorePausesOnlyTheLocksThatAreHeldAndAMergeKeepsThem() throws IOException {
+        var table = createTable(TABLE, 2);
+        var locking = LockingGrpc.newBlockingStub(channel);
+        Function<String, Optional<Lease>> tryLock = name -> {
+            try {
+                return table.mutex(name).withLease(Duration.ofHours(1)).tryAcquire(Duration.ZERO);
+            } catch (InterruptedException e) {
+                throw new AssertionError(e);
+            }
+        };
+        var throughout = tryLock.apply("throughout").orElseThrow();
+        schedule(root);
+        var later = tryLock.apply("later").orElseThrow();
+
+        restore(2);
+
+        assertThat(tryLock.apply("later")).isEmpty();
+        assertThat(tryLock.apply("throughout")).isEmpty();
+        tryLock.apply("other").orElseThrow().close();
+        var describe = DescribeLockRequest.newBuilder().setTable(TABLE);
+        assertThat(locking.describeLock(describe.setKey(copyFromUtf8("later")).build())
+                        .getPausedMillis())
+                .isEqualTo(3_600_000);
+        var holder = locking.describeLock(
+                        describe.setKey(copyFromUtf8("throughout")).build())
+                .getLock()
+                .getHolder()
+                .getClaim();
+        var renewal = RenewRequest.newBuilder()
+                .setTable(TABLE)
+                .setKey(copyFromUtf8("throughout"))
+                .setClaim(holder)
+                .build();
+        assertThat(locking.renew(renewal).getToken()).isGreaterThan(later.token());
+        later.close();
+        try (var next = tryLock.apply("later").orElseThrow()) {
+            assertThat(next.token()).isGreaterThan(later.token());
+        }
+
+        String lease = grant();
+        attach(lease, List.of("a", "b"));
+        var merge = new Shell(aitta.endpoint().toString()).runLine("--timeout 2m table merge " + TABLE + " --yes");
+        assertThat(merge.status()).as(merge.err()).isZero();
+
+        assertThat(locking.renew(renewal).getHeld()).isTrue();
+        assertThat(isAlive(lease)).isTrue();
+        throughout.close();
+        revoke(lease);
+        assertThat(keys()).isEmpty();
     }
 
     private void restore(int partitions) throws IOException {

@@ -10,6 +10,7 @@
  *   <li>{@code rows}: the layout of a partition in sorted rows.
  *   <li>{@code space}: {@code KeySpace}, and the limits of an operation.
  *   <li>{@code types}: strings, hashes, and the rows of any collection.
+ *   <li>{@code leases}: leases and mutexes, and their timers.
  * </ul>
  *
  * <p>Redis commands are operations too, but this package knows none of them. An evaluator is handed a {@link io.aitta.kv.CommandTable}.
@@ -56,7 +57,7 @@
  *   <li>What a write logs: {@code WriteView}; about the value that it replaces, {@code OldValues}; what a rollback undoes, {@code WriteSet}.
  *   <li>What a transaction or script need not log: {@code NetEffect}; where its temporary collections are, {@code Drafts}.
  *   <li>Which expired keys and fields one operation removes: {@code ExpiryRemoval}.
- *   <li>Which keys belong to a lease: {@code LeaseMembers}; which keys are reserved for leases, {@code LeaseKeys}.
+ *   <li>When a lease ends: {@code LeaseTimers}; which keys belong to it, {@code LeaseMembers}; which keys are reserved for it, {@code LeaseKeys}.
  *   <li>The time of an operation: {@code LogClock}.
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.
  *   <li>Which blocked client gets an element: {@code Waiters}; when it is served and told, {@code WaiterService}.

@@ -31,11 +31,24 @@ import java.util.stream.Stream;
  * what is sent. So a new call or field fails the check until all clients have it, or until it is listed here.
  */
 public final class ApiCoverage implements AutoCloseable {
+    private static final String FOR_OPERATORS = "it is for operators, who have the command line and the dashboard";
+
     /** What no client needs to send, and why. */
-    private static final Map<String, String> OMITTED_BY_ALL = Map.of(
-            "Kv.Scan", "ScanPage returns the same, and each of its pages can be retried",
-            "CloseSnapshotRequest.take_request_id", "clients send it only after a TakeSnapshot without a response",
-            "Position.partition", "clients return positions as they got them, and the only partition here is number 0");
+    private static final Map<String, String> OMITTED_BY_ALL = Map.ofEntries(
+            Map.entry("Kv.Scan", "ScanPage returns the same, and each of its pages can be retried"),
+            Map.entry("Kv.ListLeases", FOR_OPERATORS),
+            Map.entry("Kv.DescribeLease", FOR_OPERATORS),
+            Map.entry("Kv.EndLease", FOR_OPERATORS),
+            Map.entry("Locking.ListLocks", FOR_OPERATORS),
+            Map.entry("Locking.DescribeLock", FOR_OPERATORS),
+            Map.entry("Locking.EndLock", FOR_OPERATORS),
+            Map.entry("Locking.Renew", "clients send it only after a late grant, and if a node rejects RenewAll"),
+            Map.entry(
+                    "CloseSnapshotRequest.take_request_id",
+                    "clients send it only after a TakeSnapshot without a response"),
+            Map.entry(
+                    "Position.partition",
+                    "clients return positions as they got them, and the only partition here is number 0"));
 
     /** What the Java client does not send, and why. */
     public static final Map<String, String> OMITTED_BY_JAVA =

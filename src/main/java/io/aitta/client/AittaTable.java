@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Every call returns an {@link AittaFuture} immediately; {@link AittaFuture#await} waits for the result. A write is
  * acknowledged when a majority of the replicas has fsynced it. It is applied once, even if it had to be sent several
- * times. {@link Acknowledgement#FAST} gives weaker guarantees. Only {@link #snapshot}, {@link #lease} and
- * {@link #transact} block.
+ * times. {@link Acknowledgement#FAST} gives weaker guarantees. Only the methods that return no future, such as
+ * {@link #snapshot}, {@link #lease} and {@link #transact}, block.
  */
 public final class AittaTable extends TableReader {
     private static final MultiWriteCall.Outcomes<MultiSetResponse, WriteOutcome> WRITE_OUTCOMES =
@@ -163,6 +163,17 @@ public final class AittaTable extends TableReader {
     }
 
     /**
+     * Returns the snapshot with this {@linkplain Snapshot#token token}, which any client may have taken. Needs no request:
+     * if the snapshot has ended, its reads fail. Closing it closes it for all clients, unless it is {@linkplain
+     * Snapshot#detach detached} first.
+     *
+     * @throws IllegalArgumentException if the text is not a token
+     */
+    public Snapshot openSnapshot(String token) {
+        return Snapshot.open(scope, token);
+    }
+
+    /**
      * Returns a view that reads at the snapshot with this {@linkplain Snapshot#id id}, which any client may have taken.
      *
      * @throws IllegalArgumentException if the id is empty, which a node would read as no snapshot
@@ -181,6 +192,11 @@ public final class AittaTable extends TableReader {
 
     // ---- leases
 
+    /** Takes a lease with the default options. See {@link #lease(Duration, LeaseOptions)}. */
+    public KeyLease lease(Duration duration) {
+        return lease(duration, LeaseOptions.DEFAULT);
+    }
+
     /**
      * Takes a lease, and keeps it alive in the background until it is closed or lost.
      *
@@ -189,9 +205,14 @@ public final class AittaTable extends TableReader {
      * @throws AittaException with BAD_LEASE if the duration is outside of these bounds
      * @throws IllegalArgumentException if it is not positive
      */
-    public KeyLease lease(Duration duration) {
+    public KeyLease lease(Duration duration, LeaseOptions options) {
         long sentNanos = LeaseClock.SYSTEM.nanos();
-        return new KeyLease(scope, grantLease(duration).await(), Millis.of("a lease", duration), sentNanos);
+        return new KeyLease(scope, grantLease(duration, options).await(), Millis.of("a lease", duration), sentNanos);
+    }
+
+    /** Creates a lease with the default options. See {@link #grantLease(Duration, LeaseOptions)}. */
+    public AittaFuture<String> grantLease(Duration duration) {
+        return grantLease(duration, LeaseOptions.DEFAULT);
     }
 
     /**
@@ -199,8 +220,8 @@ public final class AittaTable extends TableReader {
      *
      * @return the id of the lease
      */
-    public AittaFuture<String> grantLease(Duration duration) {
-        var request = GrantLeaseRequest.newBuilder().setTable(name()).setLeaseMillis(Millis.of("a lease", duration));
+    public AittaFuture<String> grantLease(Duration duration, LeaseOptions options) {
+        var request = options.request().setTable(name()).setLeaseMillis(Millis.of("a lease", duration));
         // A node of release 0.7.0 rejects the request id.
         return grant(request.clone().setRequestId(UUID.randomUUID().toString()))
                 .orElse(ErrorReason.BAD_FIELD, () -> grant(request));
@@ -211,9 +232,35 @@ public final class AittaTable extends TableReader {
         return scope.begin(new RetryableCall.Single<>(
                 KvGrpc.getGrantLeaseMethod(),
                 IdempotencyLevel.NO_SIDE_EFFECTS,
-                new Router.Place(name(), new byte[0]),
+                new Router.Place(name(), request.getBeside().toByteArray()),
                 request,
                 reply -> reply.getLease()));
+    }
+
+    /**
+     * Renews a lease that any client of the same user has {@linkplain #grantLease granted} or {@linkplain KeyLease#detach
+     * detached}, and from then on holds it like one from {@link #lease}.
+     *
+     * @throws AittaException with LEASE_NOT_FOUND if the lease has ended
+     */
+    public KeyLease takeOverLease(String id) {
+        return KeyLease.takeOver(scope, id);
+    }
+
+    /**
+     * Writes a key with a lease beside it, and writes it again with a new lease whenever that is lost. The key has no time
+     * to live. Blocks for the first write. Close the registration after use.
+     *
+     * @param duration see {@link #lease(Duration, LeaseOptions)}
+     * @throws AittaException if the first write fails
+     */
+    public Registration register(ByteString key, ByteString value, Duration duration) {
+        return Registration.open(this, key, value, duration);
+    }
+
+    /** See {@link #register(ByteString, ByteString, Duration)}. */
+    public Registration register(String key, String value, Duration duration) {
+        return register(utf8(key), utf8(value), duration);
     }
 
     /**
@@ -381,11 +428,14 @@ public final class AittaTable extends TableReader {
     /**
      * Writes multiple entries like {@link #multiSet(List)}, with the time to live and the lease of these options.
      *
-     * @throws IllegalArgumentException if the options have a condition, or ask for the previous value
+     * @throws IllegalArgumentException if the options have a condition, ask for the previous value, or keep the lease
      */
     public AittaFuture<List<WriteOutcome>> multiSet(
             List<Map.Entry<ByteString, ByteString>> entries, SetOptions options) {
         var set = options.unconditional();
+        if (set.getKeepLease()) {
+            throw new IllegalArgumentException("keepingLease is not for a batch; use single sets or a transaction");
+        }
         var message = KeyValue.newBuilder().setLease(set.getLease());
         return setAll(
                 entries, set.hasTimeToLiveMillis() ? message.setTimeToLiveMillis(set.getTimeToLiveMillis()) : message);
@@ -461,7 +511,8 @@ public final class AittaTable extends TableReader {
      *
      * @return the result of the attempt that has committed
      * @throws E what the function has thrown, if its reads were still valid. Nothing was written
-     * @throws AittaException with TRANSACTION_CONFLICT if every attempt had a conflict. After
+     * @throws AittaException with TRANSACTION_CONFLICT if every attempt had a conflict, and with LEASE_NOT_FOUND if a
+     *     {@linkplain TransactionContext#require required} lock is lost. After
      *     {@link AittaException.OutcomeUnknown}, the last attempt may have committed
      */
     public <T extends @Nullable Object, E extends Exception> T transact(

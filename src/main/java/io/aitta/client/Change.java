@@ -39,6 +39,7 @@ import java.util.Optional;
  *     io.aitta.proto.v1.PreviousValue#getIsOmitted}
  * @param continues whether the next change belongs to the same transaction, script or command. The changes up to and
  *     including the next one without this flag are all that it has changed among the watched keys of this partition
+ * @param leaseEnded with {@link Kind#DELETE}, whether the key has gone with its lease, which was revoked or has run out
  */
 public record Change(
         Kind kind,
@@ -58,7 +59,8 @@ public record Change(
         long index,
         Optional<VersionedValue> previous,
         boolean isPreviousOmitted,
-        boolean continues) {
+        boolean continues,
+        boolean leaseEnded) {
     public enum Kind {
         /** The key has a new value. */
         SET,
@@ -149,7 +151,8 @@ public record Change(
                 event.getIndex(),
                 Results.previous(event.hasPrevious() && !event.getPrevious().getIsOmitted(), event.getPrevious()),
                 event.getPrevious().getIsOmitted(),
-                event.getContinues());
+                event.getContinues(),
+                event.getLeaseEnded());
     }
 
     private static Kind kind(Event.Kind kind) {

@@ -16,9 +16,9 @@ import io.aitta.proto.v1.RenewRequest;
 import io.aitta.proto.v1.RenewResponse;
 import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.grpc.MethodDescriptor;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -28,6 +28,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 
 /**
  * The locks and leases that a client holds or waits for, so that closing the client can release them, and the calls that
@@ -41,6 +42,9 @@ final class Holdings {
 
     /** What the nodes keep for a client for as long as the client renews it. */
     sealed interface Holding {
+        /** Where it is stored. */
+        Router.Place place();
+
         /** A new call that renews it. The result is false if it has ended. */
         RetryableCall<?, ?, Boolean> renewal();
 
@@ -50,7 +54,8 @@ final class Holdings {
 
     /** A claim on the lock with this key. */
     record Claimed(String table, ByteString key, Claim claim) implements Holding {
-        Router.Place place() {
+        @Override
+        public Router.Place place() {
             return new Router.Place(table, key.toByteArray());
         }
 
@@ -74,12 +79,21 @@ final class Holdings {
 
     /** The lease of keys with this id. */
     record Granted(String table, String id) implements Holding {
-        private Router.Place place() {
-            return new Router.Place(table, id.getBytes(StandardCharsets.UTF_8));
+        /** An id is a hexadecimal number whose first 16 bits are a zero, the slot, and one more. */
+        private static final Pattern WITH_SLOT = Pattern.compile("[0-7][0-9a-f]{15}");
+
+        /** An id of another form, as from before cluster version 8, goes to any node, which forwards the call. */
+        @Override
+        public Router.Place place() {
+            return new Router.Place(table, WITH_SLOT.matcher(id).matches() ? HexFormat.fromHexDigits(id, 0, 4) >> 1 : 0);
         }
 
         @Override
         public RetryableCall<?, ?, Boolean> renewal() {
+            return renewal(KeepAliveResponse::getAlive);
+        }
+
+        <T> RetryableCall<?, ?, T> renewal(Function<KeepAliveResponse, T> result) {
             var request = KeepAliveRequest.newBuilder().setTable(table).setLease(id);
             // An extension without a response does no harm, so it is reported as a failure, and not as an unknown
             // outcome.
@@ -88,7 +102,7 @@ final class Holdings {
                     IdempotencyLevel.NO_SIDE_EFFECTS,
                     place(),
                     request,
-                    KeepAliveResponse::getAlive);
+                    result);
         }
 
         @Override
@@ -100,10 +114,14 @@ final class Holdings {
 
     private final RetryingInvoker calls;
     private final ScheduledExecutorService timer;
+    private final RenewalSchedule renewals;
 
-    /** For each holding, the function that ends it. Its future completes when the holding is released. */
+    /**
+     * For each holding, the function that ends it. Its future completes when the holding is released. Equal holdings are
+     * separate entries, because a client can take over a lease that it holds already.
+     */
     @GuardedBy("this")
-    private final Map<Holding, Supplier<CompletableFuture<?>>> open = new HashMap<>();
+    private final Map<Holding, Supplier<CompletableFuture<?>>> open = new IdentityHashMap<>();
 
     @GuardedBy("this")
     private boolean isClosed;
@@ -111,6 +129,15 @@ final class Holdings {
     Holdings(RetryingInvoker calls, ScheduledExecutorService timer) {
         this.calls = calls;
         this.timer = timer;
+        renewals = new RenewalSchedule(calls, timer);
+    }
+
+    RenewalSchedule renewals() {
+        return renewals;
+    }
+
+    synchronized boolean isClosed() {
+        return isClosed;
     }
 
     /**

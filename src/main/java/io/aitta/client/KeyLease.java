@@ -1,5 +1,8 @@
 package io.aitta.client;
 
+import io.aitta.client.AittaException.Rejected;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.KeepAliveResponse;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
@@ -15,7 +18,7 @@ import java.util.concurrent.CompletionStage;
  * }</pre>
  *
  * <p>The lease is renewed after each fifth of its duration. If renewals fail, the holder learns of the loss a fifth of
- * the duration before the keys can vanish.
+ * the duration before the keys can vanish. A lost lease stays lost; a {@link Registration} takes a new one.
  */
 public final class KeyLease implements AutoCloseable {
     private final String id;
@@ -25,6 +28,21 @@ public final class KeyLease implements AutoCloseable {
     KeyLease(TableScope scope, String id, long leaseMillis, long sentNanos) {
         this.id = id;
         renewals = Renewals.start(scope, new Holdings.Granted(scope.table(), id), leaseMillis, sentNanos);
+    }
+
+    static KeyLease takeOver(TableScope scope, String id) {
+        long sentNanos = LeaseClock.SYSTEM.nanos();
+        KeepAliveResponse renewed = scope.begin(new Holdings.Granted(scope.table(), id).renewal(response -> response))
+                .await();
+        if (!renewed.getAlive()) {
+            throw new Rejected(Rejected.Kind.NOT_FOUND, ErrorReason.LEASE_NOT_FOUND, "the lease " + id + " has ended");
+        } else if (renewed.getLeaseMillis() == 0) {
+            throw new Rejected(
+                    Rejected.Kind.PRECONDITION,
+                    ErrorReason.UPGRADE_NOT_FINALIZED,
+                    "the node does not report the duration of a lease; upgrade the cluster to take one over");
+        }
+        return new KeyLease(scope, id, renewed.getLeaseMillis(), sentNanos);
     }
 
     /** The id with which any client of the same user can {@linkplain SetOptions#attachedTo(String) attach} keys of this table. */
@@ -43,11 +61,22 @@ public final class KeyLease implements AutoCloseable {
     }
 
     /**
-     * Completes when the lease is lost, or when the client is closed. Does not complete if the lease was closed before.
-     * Callbacks run on a thread of their own, so that a busy callback executor cannot delay them.
+     * Completes when the lease is lost, or when the client is closed. Does not complete if the lease was closed or detached before.
+     * Callbacks run on a virtual thread of their own, so that a busy callback executor cannot delay them.
      */
     public CompletionStage<Void> lost() {
         return renewals.lost();
+    }
+
+    /**
+     * Stops the renewals without revoking the lease, so that another process can {@linkplain AittaTable#takeOverLease take it
+     * over} before it expires. Afterwards this object does not hold it, and closing it or the client does nothing to it.
+     *
+     * @return the id
+     */
+    public String detach() {
+        renewals.detach();
+        return id;
     }
 
     /**

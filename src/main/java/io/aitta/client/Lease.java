@@ -52,10 +52,20 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Begins a transaction that succeeds only if nobody else has acquired the lock. It is fastest if its keys have
-     * the same hash tag as the lock's name.
+     * the same hash tag as the lock's name. In a transaction's function, use {@link TransactionContext#require}.
      */
     public Transaction.Builder ifHeld() {
         return Transaction.builder().when(ifHeld);
+    }
+
+    /** The condition of {@link #ifHeld}, for a transaction of this table. */
+    Compare conditionIn(String table) {
+        String own = renewals.place().table();
+        if (!own.equals(table)) {
+            throw new IllegalArgumentException(
+                    "the lock is in the table " + own + ", so a transaction of " + table + " cannot require it");
+        }
+        return ifHeld;
     }
 
     /**

@@ -64,7 +64,7 @@ public final class Operation {
     public static Operation set(ByteString key, ByteString value, SetOptions options) {
         var request = options.unconditional();
         return new Operation(key, builder -> {
-            var set = builder.getSetBuilder().setKey(key).setValue(value).setLease(request.getLease());
+            var set = builder.getSetBuilder().setKey(key).setValue(value).setLease(request.getLease()).setKeepLease(request.getKeepLease());
             if (request.hasTimeToLiveMillis()) {
                 set.setTimeToLiveMillis(request.getTimeToLiveMillis());
             }

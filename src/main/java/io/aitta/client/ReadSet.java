@@ -31,6 +31,10 @@ final class ReadSet {
     /** The version of each key that any read has returned; 0 for a missing key. */
     private final Map<ByteString, Long> versions = new HashMap<>();
 
+    /** The lease of each key that any read has returned with one. */
+    private final Map<ByteString, String> leases = new HashMap<>();
+
+    private final Set<Compare> locks = new LinkedHashSet<>();
     private final Set<Compare> pages = new LinkedHashSet<>();
     private int keysInPages;
     private boolean hasSeenConflict;
@@ -68,9 +72,31 @@ final class ReadSet {
         return requireNonNull(values.get(key));
     }
 
+    /** Returns the id of the lease with which a key was read; empty if it had none, or was not read. */
+    String lease(ByteString key) {
+        return leases.getOrDefault(key, "");
+    }
+
+    void require(Compare ifHeld) {
+        locks.add(ifHeld);
+    }
+
+    /** Throws if a required lock is lost. A failed commit does not tell which of its conditions did not hold. */
+    void checkLocks() {
+        for (Compare lock : locks) {
+            if (!await(table.transaction(Transaction.builder().when(lock).build())).succeeded()) {
+                throw new Rejected(
+                        Rejected.Kind.PRECONDITION,
+                        ErrorReason.LEASE_NOT_FOUND,
+                        "the transaction requires the lock " + lock.getKey().toStringUtf8()
+                                + ", which is no longer held; nothing was written");
+            }
+        }
+    }
+
     private void add(ByteString key, Optional<VersionedValue> value) {
         values.put(key, value);
-        observe(key, value.map(VersionedValue::version).orElse(0L));
+        observe(key, value);
     }
 
     ScanPage page(KeyRange range, ScanOptions options, ByteString cursor) {
@@ -88,12 +114,14 @@ final class ReadSet {
             pages.add(unchanged);
             keysInPages += page.entries().size();
         }
-        page.entries().forEach(entry -> observe(entry.key(), entry.value().version()));
+        page.entries().forEach(entry -> observe(entry.key(), Optional.of(entry.value())));
         return page;
     }
 
     /** Stops the function before it can see a second version of a key. */
-    private void observe(ByteString key, long version) {
+    private void observe(ByteString key, Optional<VersionedValue> value) {
+        value.flatMap(VersionedValue::lease).ifPresent(lease -> leases.put(key, lease));
+        long version = value.map(VersionedValue::version).orElse(0L);
         Long before = versions.putIfAbsent(key, version);
         if (before != null && before != version) {
             hasSeenConflict = true;
@@ -133,12 +161,13 @@ final class ReadSet {
         return hasSeenConflict;
     }
 
-    /** Begins a transaction that succeeds only if all reads are still valid. */
+    /** Begins a transaction that succeeds only if all reads are still valid, and all required locks are held. */
     Transaction.Builder ifValid() {
         var transaction = Transaction.builder();
         values.forEach((key, value) -> transaction.when(
                 key, Condition.hasVersion(value.map(VersionedValue::version).orElse(0L))));
         pages.forEach(transaction::when);
+        locks.forEach(transaction::when);
         return transaction;
     }
 
@@ -148,7 +177,7 @@ final class ReadSet {
             return false;
         }
         int keys = values.size() + (fatal == null ? 0 : 1);
-        if (pages.isEmpty() && keys <= 1) {
+        if (pages.isEmpty() && locks.isEmpty() && keys <= 1) {
             return true;
         }
         return await(table.transaction(ifValid().build())).succeeded();

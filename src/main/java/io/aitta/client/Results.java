@@ -26,7 +26,7 @@ final class Results {
 
     static Optional<VersionedValue> found(GetResponse reply) {
         return reply.getFound()
-                ? Optional.of(value(reply.getValue(), reply.getVersion(), reply.getRemainingMillis()))
+                ? Optional.of(value(reply.getValue(), reply.getVersion(), reply.getRemainingMillis(), reply.getLease()))
                 : Optional.empty();
     }
 
@@ -35,7 +35,7 @@ final class Results {
             return new ReadOutcome.Failed(Failures.of(read.getError()));
         }
         return read.getFound()
-                ? new ReadOutcome.Found(value(read.getValue(), read.getVersion(), read.getRemainingMillis()))
+                ? new ReadOutcome.Found(value(read.getValue(), read.getVersion(), read.getRemainingMillis(), read.getLease()))
                 : new ReadOutcome.Missing();
     }
 
@@ -53,7 +53,7 @@ final class Results {
 
     static Optional<TimeToLive> timeToLive(TimeToLiveResponse reply) {
         return reply.getFound()
-                ? Optional.of(new TimeToLive(reply.getVersion(), remaining(reply.getRemainingMillis())))
+                ? Optional.of(new TimeToLive(reply.getVersion(), remaining(reply.getRemainingMillis()), lease(reply.getLease())))
                 : Optional.empty();
     }
 
@@ -81,7 +81,7 @@ final class Results {
         return entries.stream()
                 .map(entry -> new ScanEntry(
                         entry.getKey(),
-                        value(entry.getValue(), entry.getVersion(), entry.getRemainingMillis()),
+                        value(entry.getValue(), entry.getVersion(), entry.getRemainingMillis(), entry.getLease()),
                         entry.getType(),
                         entry.getFields()))
                 .toList();
@@ -103,7 +103,7 @@ final class Results {
                 new Step.Got(
                         result.getExisted()
                                 ? Optional.of(
-                                        value(result.getValue(), result.getVersion(), result.getRemainingMillis()))
+                                        value(result.getValue(), result.getVersion(), result.getRemainingMillis(), result.getLease()))
                                 : Optional.empty());
             case SET -> new Step.Set(result.getExisted(), result.getVersion());
             case DELETE -> new Step.Deleted(result.getExisted());
@@ -120,12 +120,16 @@ final class Results {
 
     static Optional<VersionedValue> previous(boolean present, PreviousValue previous) {
         return present
-                ? Optional.of(value(previous.getValue(), previous.getVersion(), previous.getRemainingMillis()))
+                ? Optional.of(new VersionedValue(previous.getValue(), previous.getVersion(), remaining(previous.getRemainingMillis())))
                 : Optional.empty();
     }
 
-    static VersionedValue value(ByteString bytes, long version, long remainingMillis) {
-        return new VersionedValue(bytes, version, remaining(remainingMillis));
+    static VersionedValue value(ByteString bytes, long version, long remainingMillis, String lease) {
+        return new VersionedValue(bytes, version, remaining(remainingMillis), lease(lease));
+    }
+
+    private static Optional<String> lease(String id) {
+        return id.isEmpty() ? Optional.empty() : Optional.of(id);
     }
 
     /**

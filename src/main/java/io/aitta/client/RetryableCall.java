@@ -31,7 +31,7 @@ abstract class RetryableCall<Q, R, T> {
      * Whether it is safe to send the call twice. With IDEMPOTENCY_UNKNOWN, it is not retried after a reply was lost.
      */
     final IdempotencyLevel idempotency;
-    /** The table and key by which the call is routed; null if any node will do. */
+    /** The table and slot by which the call is routed; null if any node will do. */
     final @Nullable Place place;
 
     /** The call's sequence number in the write session; null for FAST writes and for calls that cannot write. */
@@ -176,7 +176,7 @@ abstract class RetryableCall<Q, R, T> {
 
     /** Returns the partitions that the call may read. A SESSION read sends the log positions it has seen of these. */
     IntStream partitions(SlotMap slots) {
-        return IntStream.of(slots.partitionOf(keyPlace().key()));
+        return IntStream.of(slots.partitionOfSlot(keyPlace().slot()));
     }
 
     /** A call whose first reply is the result. */

@@ -1,6 +1,7 @@
 package io.aitta.client;
 
 import io.aitta.client.AddressChoice.Addresses;
+import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
@@ -38,7 +39,11 @@ import org.jspecify.annotations.Nullable;
  * have elected a new one. Calls still succeed, because those replicas forward them to the new primary.
  */
 final class Router {
-    record Place(String table, byte[] key) {}
+    record Place(String table, int slot) {
+        Place(String table, byte[] key) {
+            this(table, KeyHash.slotOf(key));
+        }
+    }
 
     /** The replicas that may serve a call. */
     enum Preference {
@@ -169,7 +174,7 @@ final class Router {
         TableView table = place == null ? null : known.tables.get(place.table);
         Endpoint wanted = null;
         if (place != null && table != null) {
-            int partition = table.slots.partitionOf(place.key);
+            int partition = table.slots.partitionOfSlot(place.slot);
             wanted = preference == Preference.NEAREST
                     ? nearest(table, partition, tried, now)
                     : primaryOrReplica(table, partition, tried, now);

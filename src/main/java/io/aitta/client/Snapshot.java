@@ -6,7 +6,10 @@ import io.aitta.proto.v1.CloseSnapshotRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.TakeSnapshotResponse;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * One state of a table, with every write that was acknowledged before it was taken, and all or nothing of each
@@ -24,12 +27,52 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class Snapshot extends TableReader implements AutoCloseable {
     public static final Duration DEFAULT_LIFETIME = Duration.ofMinutes(5);
 
+    /** The id and the watch token, each in base64url without padding. The clients of all languages use this form. */
+    private static final Pattern TOKEN = Pattern.compile("([\\w-]+)\\.([\\w-]*)");
+
     private final ByteString watchToken;
-    private final AtomicBoolean isClosed = new AtomicBoolean();
+    private final AtomicBoolean needsClose = new AtomicBoolean(true);
 
     Snapshot(TableScope scope, TakeSnapshotResponse taken) {
         super(scope.at(taken.getSnapshot()));
         watchToken = taken.getWatchToken();
+    }
+
+    static Snapshot open(TableScope scope, String token) {
+        Matcher parts = TOKEN.matcher(token);
+        if (!parts.matches()) {
+            throw new IllegalArgumentException("this text is not the token of a snapshot");
+        }
+        var taken = TakeSnapshotResponse.newBuilder()
+                .setSnapshot(decode(parts.group(1)))
+                .setWatchToken(decode(parts.group(2)));
+        return new Snapshot(scope, taken.build());
+    }
+
+    private static ByteString decode(String text) {
+        return ByteString.copyFrom(Base64.getUrlDecoder().decode(text));
+    }
+
+    private static String encode(ByteString bytes) {
+        return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes.toByteArray());
+    }
+
+    /**
+     * The text with which another process can {@linkplain AittaTable#openSnapshot open this snapshot}, and continue from the
+     * {@linkplain ScanPage#cursor cursor} of one of its pages. It is safe in a URL.
+     */
+    public String token() {
+        return encode(id()) + "." + encode(watchToken);
+    }
+
+    /**
+     * Leaves the snapshot open until its lifetime is over, or until another client closes it: {@link #close} then does nothing.
+     *
+     * @return the {@link #token}
+     */
+    public String detach() {
+        needsClose.set(false);
+        return token();
     }
 
     /** The id with which any client can {@linkplain AittaTable#atSnapshot read at this snapshot}. */
@@ -60,7 +103,7 @@ public final class Snapshot extends TableReader implements AutoCloseable {
      */
     @Override
     public void close() {
-        if (isClosed.compareAndSet(false, true)) {
+        if (needsClose.getAndSet(false)) {
             var closed = scope.calls().beginInternal(closing(name(), id()), scope.deadline());
             Holdings.settled(closed, Holdings.COURTESY_WAIT).join();
         }

@@ -47,7 +47,7 @@ public final class TransactionContext {
         checkReadable();
         reads.fetch(keys.stream().filter(key -> !writes.covers(key)).toList());
         return keys.stream()
-                .map(key -> writes.covers(key) ? writes.value(key) : reads.value(key))
+                .map(key -> writes.incremented(key, writes.covers(key) ? writes.value(key) : reads.value(key)))
                 .toList();
     }
 
@@ -58,7 +58,7 @@ public final class TransactionContext {
      */
     public Iterator<ScanEntry> scan(KeyRange range, ScanOptions options) {
         checkReadable();
-        return new TransactionScan(this::checkReadable, reads, writes, range, options);
+        return new TransactionScan(this::checkReadable, reads, writes.copyFor(range, this::multiGet), range, options);
     }
 
     /** Counts the keys of a range exactly. This reads all of them. */
@@ -76,7 +76,7 @@ public final class TransactionContext {
         return !scan(range, ScanOptions.DEFAULT.keysOnly().limit(1)).hasNext();
     }
 
-    /** Stores a value, with the table's default time to live. */
+    /** Stores a value, with the table's default time to live. A key that the function has read keeps its lease. */
     public void set(ByteString key, ByteString value) {
         set(key, value, SetOptions.DEFAULT);
     }
@@ -87,13 +87,14 @@ public final class TransactionContext {
     }
 
     /**
-     * Stores a value with the time to live and the lease of these options.
+     * Stores a value with the time to live and the lease of these options. Unless they name a lease or are {@linkplain
+     * SetOptions#detached detached}, the key keeps the lease with which the function has read or set it.
      *
      * @throws IllegalArgumentException if the options have a condition, or ask for the previous value
      */
     public void set(ByteString key, ByteString value, SetOptions options) {
         checkUsable();
-        writes.add(Operation.set(key, value, options));
+        writes.set(key, value, options, reads.lease(key));
     }
 
     /** See {@link #set(ByteString, ByteString, SetOptions)}. */
@@ -104,7 +105,7 @@ public final class TransactionContext {
     /** Removes a key, without reading it. */
     public void delete(ByteString key) {
         checkUsable();
-        writes.add(Operation.delete(key));
+        writes.delete(key);
     }
 
     /** See {@link #delete(ByteString)}. */
@@ -116,6 +117,31 @@ public final class TransactionContext {
     public void deleteRange(KeyRange range) {
         checkUsable();
         writes.deleteRange(range);
+    }
+
+    /**
+     * Increments a key at the commit, as {@link AittaTable#increment} does. This reads nothing, and so causes no conflict,
+     * unless the function also reads the key or scans a range with it. NOT_A_NUMBER and OVERFLOW fail the transaction.
+     */
+    public void increment(ByteString key, long amount) {
+        checkUsable();
+        writes.increment(key, amount);
+    }
+
+    /** See {@link #increment(ByteString, long)}. */
+    public void increment(String key, long amount) {
+        increment(Utf8.encode(key), amount);
+    }
+
+    /**
+     * Commits only if this lock is still held, as with {@link Lease#ifHeld}. Otherwise the transaction is rejected with
+     * LEASE_NOT_FOUND, and the function does not run again.
+     *
+     * @throws IllegalArgumentException if the lock is in another table
+     */
+    public void require(Lease lock) {
+        checkUsable();
+        reads.require(lock.conditionIn(table.name()));
     }
 
     void checkUsable() {
@@ -144,6 +170,11 @@ public final class TransactionContext {
                 : table.transaction(writes.addTo(reads.ifValid()).build())
                         .await()
                         .succeeded();
+    }
+
+    /** After a conflict: throws if another attempt cannot succeed, because a required lock is lost. */
+    void checkLocks() {
+        reads.checkLocks();
     }
 
     /** Ends the attempt without its writes, and returns what it has read. */

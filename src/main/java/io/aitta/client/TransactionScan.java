@@ -35,11 +35,14 @@ final class TransactionScan implements Iterator<ScanEntry> {
 
     private long left;
 
-    /** @param checkUsable throws if the attempt may not read any more */
+    /**
+     * @param checkUsable throws if the attempt may not read any more
+     * @param writes a {@linkplain WriteBuffer#copyFor copy} for this range
+     */
     TransactionScan(Runnable checkUsable, ReadSet reads, WriteBuffer writes, KeyRange range, ScanOptions options) {
         this.checkUsable = checkUsable;
         this.reads = reads;
-        this.writes = writes.copyFor(range);
+        this.writes = writes;
         this.range = range;
         this.options = options;
         boolean isReverse = options.request().getReverse();
@@ -94,7 +97,7 @@ final class TransactionScan implements Iterator<ScanEntry> {
         }
         VersionedValue value = writes.value(key).orElseThrow();
         if (options.request().getKeysOnly()) {
-            value = new VersionedValue(ByteString.EMPTY, value.version(), value.timeToLive());
+            value = new VersionedValue(ByteString.EMPTY, value.version(), value.timeToLive(), value.lease());
         }
         return new ScanEntry(key, value, ValueType.VALUE_TYPE_STRING, 0);
     }

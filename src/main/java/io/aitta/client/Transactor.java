@@ -30,11 +30,13 @@ final class Transactor {
                 if (isGenuine(thrown, context.abort())) {
                     throw thrown;
                 }
+                context.checkLocks();
                 continue;
             }
             if (context.commit()) {
                 return result;
             }
+            context.checkLocks();
         }
     }
 

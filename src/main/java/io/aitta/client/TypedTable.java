@@ -28,8 +28,13 @@ import org.jspecify.annotations.Nullable;
  * {@link Rejected} and the reason WRONG_TYPE if it meets data that cannot be decoded.
  */
 public final class TypedTable<K, V> extends TypedReader<K, V> {
-    /** A key with its value. {@link VersionedValue} describes the version and the time to live. */
-    public record Entry<K, V>(K key, V value, long version, Optional<Duration> timeToLive) {}
+    /** A key with its value. {@link VersionedValue} describes the version, the time to live and the lease. */
+    public record Entry<K, V>(K key, V value, long version, Optional<Duration> timeToLive, Optional<String> lease) {
+        /** An entry without a lease. */
+        public Entry(K key, V value, long version, Optional<Duration> timeToLive) {
+            this(key, value, version, timeToLive, Optional.empty());
+        }
+    }
 
     /**
      * A change that a watch has reported.

@@ -57,6 +57,11 @@ public final class TypedTransactionContext<K, V> {
         context.set(codecs.encodeKey(key), codecs.encodeValue(value), options);
     }
 
+    /** See {@link TransactionContext#require}. */
+    public void require(Lease lock) {
+        context.require(lock);
+    }
+
     /** See {@link TransactionContext#delete(ByteString)}. */
     public void delete(K key) {
         context.delete(codecs.encodeKey(key));

@@ -318,7 +318,7 @@ public final class Transport implements AutoCloseable {
             channel.proxyDetector(address -> null);
         }
         credentials.applyTo(channel, node, executor);
-        channel.intercept(interceptors);
+        channel.intercept(ProcessName.INTERCEPTOR).intercept(interceptors);
         eventLoops.applyTo(channel);
         return channel;
     }

@@ -1,5 +1,8 @@
 package io.aitta.orchestrator;
 
+import io.aitta.proto.record.v1.LockCommand;
+import io.aitta.proto.record.v1.LockPause;
+import io.aitta.proto.v1.ResumeLocksRequest;
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -88,13 +91,26 @@ final class RandomCommands {
                     default -> new TopologyCommand.ReportRecovered(some(this::partition));
                 };
             case 6 -> recover();
-            case 14 -> maintenance();
+            case 14 -> random.nextBoolean() ? maintenance() : locks();
             case 7, 8 ->
                 random.nextInt(8) == 0
                         ? overdueLoad()
                         : new TopologyCommand.ByAdmin(load(), up(), 3, random.nextInt(1_000));
             default -> new TopologyCommand.ByAdmin(adminCommand(), up(), 3, random.nextInt(1_000));
         };
+    }
+
+    private TopologyCommand locks() {
+        if (random.nextInt(4) == 0) {
+            return new TopologyCommand.EndLockPauses(Set.copyOf(topology.lockPauses().all()));
+        }
+        var command = LockCommand.newBuilder().setTable(table());
+        Message request = switch (random.nextInt(3)) {
+            case 0 -> command.setAllowMillis(1_000 + random.nextInt(10_000)).build();
+            case 1 -> command.setPause(LockPause.newBuilder().setKeyHash(random.nextLong()).setMillis(1_000)).build();
+            default -> ResumeLocksRequest.newBuilder().setTable(table()).build();
+        };
+        return new TopologyCommand.ByAdmin(request, up(), 3, random.nextInt(1_000));
     }
 
     private TopologyCommand maintenance() {

@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.proto.record.v1.LockCommand;
 import static io.aitta.topology.rules.AdminRequests.alterTable;
 import static io.aitta.topology.rules.AdminRequests.createTable;
 import static io.aitta.topology.rules.AdminRequests.dropTable;
@@ -338,7 +339,9 @@ class TopologyStateTest {
         assertThat(AdminRules.types())
                 // The service Loads sends this command.
                 .filteredOn(type -> type != LoadCommand.class)
-                // The node that gets this request wraps it.
+                // The service Locking sends this one.
+ .filteredOn(type -> type != LockCommand.class)
+ // The node that gets this request wraps it.
                 .extracting(type -> type == MaintenanceCommand.class ? "BeginMaintenanceRequest" : type.getSimpleName())
                 .containsExactlyInAnyOrderElementsOf(
                         AdminProto.getDescriptor().getServices().get(0).getMethods().stream()

@@ -182,18 +182,25 @@ public final class GrpcServer {
                 throw BindFailures.explained(host, settings.port(), "--grpc-port", failure);
             }
             var expirations = new Expirations(tables::steps);
-            Source.tick(Expirations.INTERVAL, Expirations.INTERVAL, services.partitions())
-                    .via(streams.flow())
-                    .runForeach(partitions -> expirations.tick(partitions.localLeases()), system);
-            Source.tick(ReaperService.INTERVAL, ReaperService.INTERVAL, locks)
-                    .via(streams.flow())
-                    .runForeach(LeaseUpgrade::tick, system);
-            Source.tick(ListingSnapshots.INTERVAL, ListingSnapshots.INTERVAL, listings)
-                    .via(streams.flow())
-                    .runForeach(ListingSnapshots::tick, system);
+            repeat(Expirations.INTERVAL, () -> expirations.tick(services.partitions().localLeases()), streams, system);
+            repeat(ReaperService.INTERVAL, locks::tick, streams, system);
+            repeat(ListingSnapshots.INTERVAL, listings::tick, streams, system);
             return new GrpcServer(
                     rpcs, listener, binding, admission, streams, authorizer, expirations, system.executionContext());
         });
+    }
+
+    /** Runs a task until the port closes. One failure must not end that, or no lease would run out on this node any more. */
+    private static void repeat(Duration interval, Runnable task, SharedKillSwitch streams, ActorSystem<?> system) {
+        Source.tick(interval, interval, task).via(streams.flow()).runForeach(
+                due -> {
+                    try {
+                        due.run();
+                    } catch (RuntimeException failure) {
+                        system.log().error("A periodic task of the gRPC port has failed, and runs again", failure);
+                    }
+                },
+                system);
     }
 
     private static List<Rpc> bind(

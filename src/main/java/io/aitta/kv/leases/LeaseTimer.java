@@ -43,7 +43,7 @@ final class LeaseTimer {
     /** Whether this primary has granted the lease, and nobody has renewed it. */
     boolean isFresh;
 
-    /** Whether this is a lease whose row is as a load has written it. */
+    /** Whether the row is as a load has written it. */
     boolean isLoaded;
 
     /** Whether the holder has been seen to renew after each fifth of the duration, as Aitta's clients do. */

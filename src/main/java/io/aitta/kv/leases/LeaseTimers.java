@@ -1,5 +1,6 @@
 package io.aitta.kv.leases;
 
+import java.util.stream.Collectors;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
 import io.aitta.common.KeyHash;
@@ -138,8 +139,9 @@ public final class LeaseTimers {
     }
 
     /** Adds the timer of a stored row, unless it has one. */
-    synchronized void inherit(LeaseTimer timer, LoggedAge age) {
-        if (!timers.containsKey(timer.name)) {
+    synchronized void inherit(LeaseTimer timer, long rowVersion, LoggedAge age) {
+ if (!timers.containsKey(timer.name)) {
+ timer.isLoaded = rowVersion <= firstRevision;
             if (age.getVersion() > firstRevision) {
                 timer.inheritedNanos = nanosOf(age.getMillis());
                 timer.agelessRevision = Long.MAX_VALUE;
@@ -377,6 +379,14 @@ public final class LeaseTimers {
                 1, Math.ceilDiv(timer.isHeld() ? timer.endNanos() - clock.getAsLong() : timer.claimNanos, 1_000_000));
     }
 
+    private static long tagOf(LeaseTimer lease) {
+        return LeaseIds.tagOf(LeaseKeys.idIn(lease.name.row()));
+    }
+
+    private static long keyHashOf(LeaseTimer claim) {
+        return KeyHash.fingerprintOf(LeaseKeys.nameIn(claim.name.row()).toByteArray());
+    }
+
     /** What a client may believe that it holds. */
     public synchronized Holders holders() {
         var holders = Holders.newBuilder();
@@ -385,11 +395,10 @@ public final class LeaseTimers {
                 continue;
             }
             if (timer.kind == Kind.LEASE) {
-                holders.addLeases(LeaseIds.tagOf(LeaseKeys.idIn(timer.name.row())));
+                holders.addLeases(tagOf(timer));
             } else {
-                holders.addMutexesBuilder()
-                        .setKeyHash(KeyHash.fingerprintOf(
-                                LeaseKeys.nameIn(timer.name.row()).toByteArray()))
+                holders.addMutexesBuilder().setFirstSlot(KeyHash.slotOf(timer.name.row().toByteArray()))
+.setKeyHash(keyHashOf(timer))
                         .setClaim(timer.name.claim())
                         .setMillis((int) (timer.claimNanos / 1_000_000));
             }
@@ -397,11 +406,13 @@ public final class LeaseTimers {
         return holders.build();
     }
 
-    /** Ends the leases that a restore has brought back, unless they were still alive. */
+    /** Ends the leases and claims that a restore has brought back, unless they were still alive. */
     public synchronized void endLoadedExcept(Holders alive) {
         var tags = new HashSet<>(alive.getLeasesList());
+        var claims = alive.getMutexesList().stream().map(held -> Map.entry(held.getKeyHash(), held.getClaim())).collect(Collectors.toSet());
         for (LeaseTimer timer : timers.values()) {
-            if (timer.isLoaded && !tags.contains(LeaseIds.tagOf(LeaseKeys.idIn(timer.name.row())))) {
+            boolean isAlive = timer.kind == Kind.LEASE ? tags.contains(tagOf(timer)) : claims.contains(Map.entry(keyHashOf(timer), timer.name.claim()));
+            if (timer.isLoaded && !isAlive) {
                 timer.isOver = true;
                 checkAt(timer, clock.getAsLong());
             }

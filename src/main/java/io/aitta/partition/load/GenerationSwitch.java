@@ -171,7 +171,7 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                 });
     }
 
-    private CompletionStage<?> open(LoadInfo load, Sealed old, boolean endsOtherLeases, LoadCalls calls) {
+    private CompletionStage<?> open(LoadInfo load, Sealed old, boolean endsOthers, LoadCalls calls) {
         if (old.getRevision() >= load.version()) {
             throw new LoadFailure(
                     ErrorReason.LOAD_CONFLICT,
@@ -193,16 +193,15 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                                 partition.id(),
                                 Operation.newBuilder()
                                         .setOpen(
-                                                endsOtherLeases
-                                                        ? open.setAlive(leasesIn(partition.slots(), old))
+                                                endsOthers ? open.setAlive(holdersIn(partition.slots(), old))
                                                         : open))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }
 
-    private static Holders.Builder leasesIn(SlotRange slots, Sealed old) {
-        return Holders.newBuilder()
-                .addAllLeases(Iterables.filter(
+    private static Holders.Builder holdersIn(SlotRange slots, Sealed old) {
+        return Holders.newBuilder().addAllMutexes(Iterables.filter(old.getHolders().getMutexesList(), held -> slots.contains(held.getFirstSlot())))
+.addAllLeases(Iterables.filter(
                         old.getHolders().getLeasesList(), tag -> slots.contains(LeaseIds.slotOf(tag))));
     }
 

@@ -16,6 +16,9 @@ public enum Feature {
     /** Pins that are renewed, or closed by a prefix of their names. A replica of release 0.7.0 would take a renewal for a close. */
     RENEWED_PINS(8),
 
+    /** Pins that say who has taken their snapshot, and when. */
+    PIN_OWNERS(8),
+
     /** Probes that confirm a primary for its strong reads, which a node of release 0.7.0 cannot decode. */
     CONFIRMED_READS(8),
 

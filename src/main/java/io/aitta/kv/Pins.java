@@ -24,13 +24,11 @@ public final class Pins {
 
     /** @param name random, so that no other snapshot has it */
     public static byte[] take(ByteString name, SlotRange slots, int lifetimeMillis) {
-        return take(name, slots, lifetimeMillis, 0);
+        return take(Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis), slots);
     }
 
-    /** @param timeoutMillis the snapshot ends after this time unless it is {@linkplain #renew renewed}; 0 if it needs no renewal */
-    public static byte[] take(ByteString name, SlotRange slots, int lifetimeMillis, int timeoutMillis) {
-        var pin =
-                Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis).setTimeoutMillis(timeoutMillis);
+    /** @param pin has a name and a lifetime. With a timeout, the snapshot must be {@linkplain #renew renewed} */
+    public static byte[] take(Pin.Builder pin, SlotRange slots) {
         return encode(PinOperation.newBuilder().setPin(pin).setSlots(SlotRanges.encode(slots)));
     }
 

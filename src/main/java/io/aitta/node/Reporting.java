@@ -1,5 +1,6 @@
 package io.aitta.node;
 
+import io.aitta.api.scan.OpenSnapshots;
 import io.aitta.common.HeapShare;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.replica.Replica;
@@ -8,9 +9,13 @@ import io.aitta.platform.config.SettingsReport;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.OpenPage;
+import io.aitta.proto.record.v1.OpenQuery;
 import io.aitta.proto.v1.NodeVitals;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 
 /** The part of a node that reports on the other parts: to other nodes through the {@link NodeAgent}, and to Prometheus. */
@@ -54,6 +59,7 @@ record Reporting(
                 () -> withFsync(gauges.get()),
                 base.security()::certificates,
                 this::conditions,
+                this::open,
                 new SettingsReport(base.live()));
         NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
     }
@@ -81,6 +87,12 @@ record Reporting(
                 .setLostFiles(lostFiles.map(LostFileRecovery::notice).orElse(""))
                 .setCorrupt(base.resources().corruption().isFound())
                 .build();
+    }
+
+    private CompletionStage<OpenPage> open(OpenQuery query) {
+        return query.getIsOfWatches()
+                ? frontend.servers().grpc().watches().page(query)
+                : CompletableFuture.completedFuture(OpenSnapshots.page(base.resources().replicas().pinned(), query));
     }
 
     private MembershipReport membership() {

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.BytesValue;
 import io.aitta.Await;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.api.watch.OpenWatches;
 import io.aitta.api.watch.WatchService;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.WatchRequest;
@@ -45,7 +46,8 @@ class BusyConnectionTest {
                         changes,
                         new Routing(topology),
                         new RequestValidator(OpenServer.LIMITS),
-                        ElementCodec.ALL_TYPES)
+                        ElementCodec.ALL_TYPES,
+                        new OpenWatches(changes, partitions::nowMillis))
                 .watch(
                         WatchRequest.newBuilder().setTable("default").build(),
                         TestCalls.within(Duration.ofMinutes(1)).chargedTo(memory))

@@ -159,6 +159,11 @@ public final class FakeChanges implements ChangeAccess {
             }
 
             @Override
+            public boolean isAtEnd() {
+                return unchangedTo().isPresent();
+            }
+
+            @Override
             public OptionalLong unchangedTo() {
                 synchronized (FakeChanges.this) {
                     progressChecks++;

@@ -45,6 +45,7 @@ class AdminCallsTest extends SingleNodeFixture {
             "AlterTable",
             "DropTable",
             "RemoveNode",
+            "EndSnapshot",
             "Migrate",
             "AddReplica",
             "RemoveReplica",

@@ -35,6 +35,8 @@ import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
 import io.aitta.proto.v1.EndMaintenanceRequest;
+import io.aitta.proto.v1.EndSnapshotRequest;
+import io.aitta.proto.v1.EndSnapshotResponse;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FailOverResponse;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
@@ -57,10 +59,14 @@ import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.ListSettingsRequest;
 import io.aitta.proto.v1.ListSettingsResponse;
+import io.aitta.proto.v1.ListSnapshotsRequest;
+import io.aitta.proto.v1.ListSnapshotsResponse;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.ListUsersResponse;
+import io.aitta.proto.v1.ListWatchesRequest;
+import io.aitta.proto.v1.ListWatchesResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.MoveToRegionRequest;
@@ -112,6 +118,7 @@ record AdminService(
         TopologyWatch topologyWatch,
         InfoService info,
         DiskUsageService diskUsage,
+        OpenService open,
         CheckService checks,
         ReplicaComparison comparison,
         Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover,
@@ -383,6 +390,21 @@ record AdminService(
     @Override
     public CompletionStage<GetDiskUsageResponse> getDiskUsage(GetDiskUsageRequest request) {
         return diskUsage.getDiskUsage(request, call);
+    }
+
+    @Override
+    public CompletionStage<ListSnapshotsResponse> listSnapshots(ListSnapshotsRequest request) {
+        return open.listSnapshots(request, call);
+    }
+
+    @Override
+    public CompletionStage<EndSnapshotResponse> endSnapshot(EndSnapshotRequest request) {
+        return open.endSnapshot(request, call);
+    }
+
+    @Override
+    public CompletionStage<ListWatchesResponse> listWatches(ListWatchesRequest request) {
+        return open.listWatches(request, call);
     }
 
     @Override

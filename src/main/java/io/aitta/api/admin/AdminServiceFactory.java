@@ -88,6 +88,7 @@ public record AdminServiceFactory(
         var slowThreshold = settings.follow(now -> MetricsSettings.read(now).slowThreshold());
         var info = new InfoService(view, messages, live, slowThreshold, partitions::nowMillis);
         var diskUsage = new DiskUsageService(view, messages, live);
+        var open = new OpenService(messages, live, partitions);
         var checks = new CheckService(view, messages, live, splits, planned, partitions::nowMillis);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
@@ -102,6 +103,7 @@ public record AdminServiceFactory(
                 topologyWatch,
                 info,
                 diskUsage,
+                open,
                 checks,
                 comparison,
                 failover,

@@ -19,6 +19,7 @@ import io.aitta.api.locks.ReaperService;
 import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.SnapshotService;
 import io.aitta.api.watch.BackupService;
+import io.aitta.api.watch.OpenWatches;
 import io.aitta.kv.CommandTable;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -83,6 +84,7 @@ public final class GrpcServer {
             .toList();
 
     private final Map<MethodDescriptor, Rpc> rpcs;
+    private final OpenWatches watches;
     private final Http2Listener listener;
     private final ServerBinding binding;
     private final AdmissionControl admission;
@@ -93,6 +95,7 @@ public final class GrpcServer {
 
     private GrpcServer(
             List<Rpc> rpcs,
+            OpenWatches watches,
             Http2Listener listener,
             ServerBinding binding,
             AdmissionControl admission,
@@ -101,6 +104,7 @@ public final class GrpcServer {
             Expirations expirations,
             Executor dispatcher) {
         this.rpcs = rpcs.stream().collect(Collectors.toMap(rpc -> rpc.method, rpc -> rpc));
+        this.watches = watches;
         this.listener = listener;
         this.binding = binding;
         this.admission = admission;
@@ -163,7 +167,8 @@ public final class GrpcServer {
                 validator,
                 system.executionContext(),
                 services.lockCommands());
-        var kv = KvService.factory(services.changes(), services.commands(), services.collections(), listings, tables);
+        var watches = new OpenWatches(services.changes(), services.partitions()::nowMillis);
+        var kv = KvService.factory(services.changes(), services.commands(), services.collections(), listings, watches, tables);
         var locks = new LeaseUpgrade(tables, services.changes(), kv);
         var rpcs = bind(services, kv, locks, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, live, recorder);
@@ -192,8 +197,12 @@ public final class GrpcServer {
                     .via(streams.flow())
                     .runForeach(ListingSnapshots::tick, system);
             return new GrpcServer(
-                    rpcs, listener, binding, admission, streams, authorizer, expirations, system.executionContext());
+                    rpcs, watches, listener, binding, admission, streams, authorizer, expirations, system.executionContext());
         });
+    }
+
+    public OpenWatches watches() {
+        return watches;
     }
 
     private static List<Rpc> bind(

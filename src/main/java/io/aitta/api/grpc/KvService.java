@@ -17,6 +17,7 @@ import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.scan.SnapshotService;
+import io.aitta.api.watch.OpenWatches;
 import io.aitta.api.watch.WatchService;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -120,6 +121,7 @@ record KvService(
             CommandService commands,
             CollectionCodec collections,
             ListingSnapshots listings,
+            OpenWatches open,
             RoutedTables tables) {
         var partitions = tables.partitions();
         var routing = tables.routing();
@@ -132,7 +134,7 @@ record KvService(
         var scans = new ScanService(partitions, routing, limits, collections);
         var ranges = new RangeService(partitions, routing, validator, commands);
         var snapshots = new SnapshotService(partitions, routing, validator);
-        var watches = new WatchService(partitions, changes, routing, validator, collections);
+        var watches = new WatchService(partitions, changes, routing, validator, collections, open);
         return call -> new KvService(
                 partitions,
                 routing,

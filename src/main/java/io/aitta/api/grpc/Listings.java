@@ -9,6 +9,7 @@ import io.aitta.api.TableSnapshot;
 import io.aitta.api.scan.ListingSnapshots;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.scan.SnapshotService;
+import io.aitta.api.watch.OpenWatches;
 import io.aitta.api.watch.WatchService;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.ListingToken;
@@ -48,13 +49,18 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
         var established = Source.single(withToken(WatchResponse.newBuilder(), from));
         var responses = Source.lazySource(() -> {
                     var hold = hold(from, request, call);
+                    var shown = watches.open().describe(request, call);
+                    shown.start();
                     var taken = hold.snapshot().exceptionally(failure -> {
                         throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
                     });
                     return Source.completionStage(taken)
                             .flatMapConcat(
-                                    snapshot -> established.concat(listThenWatch(request, snapshot, from, hold, call)))
-                            .watchTermination((_, done) -> done.whenComplete((_, _) -> hold.release()));
+                                    snapshot -> established.concat(listThenWatch(request, snapshot, from, hold, shown, call)))
+                            .watchTermination((_, done) -> done.whenComplete((_, _) -> {
+                                hold.release();
+                                shown.close();
+                            }));
                 })
                 .mapMaterializedValue(_ -> NotUsed.getInstance());
         return responses.mapError(new PFBuilder<Throwable, Throwable>()
@@ -97,7 +103,7 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
     }
 
     private Source<WatchResponse, NotUsed> listThenWatch(
-            WatchRequest request, TableSnapshot snapshot, ListingToken from, ListingSnapshots.Hold hold, Call call) {
+            WatchRequest request, TableSnapshot snapshot, ListingToken from, ListingSnapshots.Hold hold, OpenWatches.Watch shown, Call call) {
         // A cursor is valid only with the very bytes of its snapshot.
         var start = from.getSnapshot().isEmpty()
                 ? ListingToken.newBuilder().setSnapshot(snapshot.encode()).build()
@@ -125,7 +131,7 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
                             .build();
                 })
                 .concatLazy(Source.lazySource(() ->
-                        watches.watch(request.toBuilder().setToken(afterListing).build(), call)));
+                        watches.watch(request.toBuilder().setToken(afterListing).build(), shown, call)));
     }
 
     private Event eventOf(ScanEntry entry) {

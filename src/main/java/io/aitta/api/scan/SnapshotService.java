@@ -25,6 +25,7 @@ import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.v1.CloseSnapshotRequest;
 import io.aitta.proto.v1.CloseSnapshotResponse;
 import io.aitta.proto.v1.ErrorReason;
@@ -70,7 +71,8 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                 .hash(0)
                 .orElseGet(() -> random(REQUEST_BYTES))
                 .concat(random(ATTEMPT_BYTES));
-        return take(table, slots, name, Pins.take(name, slots, lifetimeMillis(request)), call)
+        var pin = Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis(request));
+        return take(table, slots, pin.setOwner(call.owner()), call)
                 .thenApply(snapshot -> TakeSnapshotResponse.newBuilder()
                         .setHeader(routing.now()
                                 .header(snapshot.positions().positions().stream()
@@ -98,16 +100,23 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
     CompletionStage<TableSnapshot> takeRenewed(
             TableRoutes table, SlotRange slots, Duration lifetime, Duration timeout, long deadlineNanos) {
         table.requireInService();
-        ByteString name = random(REQUEST_BYTES + ATTEMPT_BYTES);
-        byte[] pin = Pins.take(name, slots, (int) lifetime.toMillis(), renews(table) ? (int) timeout.toMillis() : 0);
-        return take(table, slots, name, pin, Call.ofOtherPort(deadlineNanos));
+        var pin = Pin.newBuilder()
+                .setName(random(REQUEST_BYTES + ATTEMPT_BYTES))
+                .setLifetimeMillis((int) lifetime.toMillis())
+                .setTimeoutMillis(renews(table) ? (int) timeout.toMillis() : 0);
+        return take(table, slots, pin, Call.ofOtherPort(deadlineNanos));
     }
 
     private CompletionStage<TableSnapshot> take(
-            TableRoutes table, SlotRange slots, ByteString name, byte[] pin, Call call) {
-        return send(table, slots, pin, call, call.deadlineNanos()).thenCompose(pinned -> {
+            TableRoutes table, SlotRange slots, Pin.Builder pin, Call call) {
+        if (Feature.PIN_OWNERS.isEnabledAt(table.clusterVersion())) {
+            pin.setSinceMillis(partitions.nowMillis());
+        } else {
+            pin.clearOwner();
+        }
+        return send(table, slots, Pins.take(pin, slots), call, call.deadlineNanos()).thenCompose(pinned -> {
             if (pinned.reply() instanceof WriteReply.Unknown && renews(table)) {
-                send(table, slots, Pins.undo(name, slots), call, laterDeadline());
+                send(table, slots, Pins.undo(pin.getName(), slots), call, laterDeadline());
             }
             return confirm(pinned, table, slots, call);
         });

@@ -28,7 +28,8 @@ public record WatchService(
         ChangeAccess changes,
         Routing routing,
         RequestValidator checks,
-        CollectionCodec collections) {
+        CollectionCodec collections,
+        OpenWatches open) {
     /**
      * The target of a watch.
      *
@@ -48,6 +49,11 @@ public record WatchService(
     }
 
     public Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
+        return watch(request, open.describe(request, call), call);
+    }
+
+    /** @param shown under which the watch is listed; it is closed when the stream ends */
+    public Source<WatchResponse, NotUsed> watch(WatchRequest request, OpenWatches.Watch shown, Call call) {
         var table = routing.now().table(request.getTable());
         var name = check(request);
         boolean isKey = request.hasKey();
@@ -61,6 +67,7 @@ public record WatchService(
         var form = call.clientVersion() > 0 ? WatchEvents.Form.ELEMENTS : WatchEvents.Form.ELEMENTS_IN_PARTS;
         return Source.fromGraph(new WatchStage(
                 new Watched(table, slots, span, token, form),
+                shown,
                 partitions,
                 changes,
                 routing,

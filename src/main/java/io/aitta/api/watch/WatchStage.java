@@ -8,8 +8,10 @@ import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.Routing;
 import io.aitta.api.WatchPosition;
 import io.aitta.api.WatchToken;
+import io.aitta.api.watch.OpenWatches.Backlog;
 import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.Invariant;
+import io.aitta.common.PartitionId;
 import io.aitta.kv.types.CollectionCodec;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -21,7 +23,9 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -59,6 +63,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
     private final Outlet<WatchResponse> out = Outlet.create("Watch.out");
     private final Watched watched;
+    private final OpenWatches.Watch shown;
     private final PartitionAccess partitions;
     private final ChangeAccess changes;
     private final Routing routing;
@@ -72,6 +77,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
      */
     WatchStage(
             Watched watched,
+            OpenWatches.Watch shown,
             PartitionAccess partitions,
             ChangeAccess changes,
             Routing routing,
@@ -81,6 +87,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         this.progressInterval = progressInterval;
         this.memory = memory;
         this.watched = watched;
+        this.shown = shown;
         this.partitions = partitions;
         this.changes = changes;
         this.routing = routing;
@@ -147,6 +154,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         private boolean tokenTimed;
         /** When the last token was sent, on the clock of {@link System#nanoTime()}. */
         private long tokenNanos;
+        /** The timestamp of the last change that was sent, or queued as a response; 0 if there is none. */
+        private long sentMillis;
 
         Logic() {
             super(WatchStage.this.shape());
@@ -161,6 +170,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         @Override
         public void preStart() {
+            AsyncCallback<Consumer<Optional<Backlog>>> asked = createAsyncCallback(then -> then.accept(backlog()));
+            shown.follow(asked::invoke);
             scheduleWithFixedDelay(PROGRESS_TIMER, progressInterval, progressInterval);
             var from = watched.from().map(WatchToken::positions);
             whenLocated(from.map(locator::retained).orElseGet(() -> locator.newest(watched.slots())), positions -> {
@@ -176,8 +187,28 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         @Override
         public void postStop() {
+            shown.close();
             locator.cancel();
             watches.forEach(this::withdraw);
+        }
+
+        /** Empty while the start positions are being looked up. */
+        private Optional<Backlog> backlog() {
+            if (watches.isEmpty()) {
+                return Optional.empty();
+            }
+            var behind = new HashMap<PartitionId, Long>();
+            for (var watch : watches) {
+                if (watch.pending == null || !watch.pending.isAtEnd()) {
+                    behind.put(locator.id(watch.position.partition()), watch.position.index());
+                }
+            }
+            long atMillis = ready.stream()
+                    .map(watch -> requireNonNull(watch.unsent).entries().getFirst())
+                    .mapToLong(next -> next.changes().getTimestampMillis())
+                    .min()
+                    .orElse(sentMillis);
+            return Optional.of(new Backlog(behind, atMillis));
         }
 
         // ---- asking ---------------------------------------------------------------------------------------------
@@ -341,6 +372,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 memory.add(-PARTITION_BYTES);
             }
             parts.addAll(WatchEvents.responses(watch.position.partition(), entries, watched.form(), collections));
+            sentMillis = entries.getLast().changes().getTimestampMillis();
             partsBytes = unsent.bytes();
             readyBytes -= partsBytes;
             watch.unsent = null;

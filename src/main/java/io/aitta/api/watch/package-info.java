@@ -20,5 +20,7 @@
  *
  * <p>Every 5 s, a watch reads from the tails how far the logs have nothing for it, and sends that as its token. This
  * takes no message to a tail or a replica.
+ *
+ * <p>{@code OpenWatches} lists the node's watches for operators, and measures their lag only when it is asked.
  */
 package io.aitta.api.watch;

@@ -26,6 +26,8 @@ import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.NodeSample;
+import io.aitta.proto.record.v1.OpenPage;
+import io.aitta.proto.record.v1.OpenQuery;
 import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.HeapShareUsage;
@@ -52,6 +54,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -134,6 +137,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      *     tables and disk usage; may block briefly on the disk
      * @param certificates {@link io.aitta.platform.security.Security#certificates}
      * @param conditions the fields of every report that other parts of the node supply, such as security and backups
+     * @param open lists the node's snapshots and watches; responds within about a second
      */
     public record Parts(
             NodeId self,
@@ -151,6 +155,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Supplier<LoadReport> holdings,
             Supplier<List<CertificateExpiry>> certificates,
             Supplier<NodeReport> conditions,
+            Function<OpenQuery, CompletionStage<OpenPage>> open,
             SettingsReport settings) {}
 
     /** In characters, so that a report fits into a message even if all of its replicas have broken an invariant. */
@@ -354,6 +359,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         if (query.hasDiskUsage()) {
             complete = complete.thenCompose(loaded -> diskUsage.measure(query.getDiskUsage()))
                     .thenAccept(measured -> measured.ifPresent(report::setDiskUsage));
+        }
+        if (query.hasOpen()) {
+            complete = complete.thenCompose(_ -> node.open().apply(query.getOpen())).thenAccept(report::setOpen);
         }
         complete.thenRun(() -> ask.replyTo()
                 .tell(new Reported(

@@ -50,12 +50,20 @@ public final class PinnedStates {
     }
 
     /**
+     * A snapshot of which this node keeps a state.
+     *
+     * @param pin the pin that has taken it
+     * @param remainingNanos until the state is released, unless it is renewed
+     */
+    public record Open(Pin pin, long remainingNanos) {}
+
+    /**
      * @param endNanos the end of the lifetime
      * @param untilNanos when the state is released unless it is renewed; at most {@code endNanos}
      */
-    private record Kept(PinnedState state, long endNanos, long untilNanos) {
+    private record Kept(Pin pin, PinnedState state, long endNanos, long untilNanos) {
         Kept until(long nanos) {
-            return new Kept(state, endNanos, nanos - endNanos < 0 ? nanos : endNanos);
+            return new Kept(pin, state, endNanos, nanos - endNanos < 0 ? nanos : endNanos);
         }
     }
 
@@ -127,8 +135,9 @@ public final class PinnedStates {
             long endNanos = loggedNanos + TimeUnit.MILLISECONDS.toNanos(pin.getLifetimeMillis());
             long untilNanos = pin.getTimeoutMillis() == 0 ? endNanos : timeoutNanos;
             if (untilNanos - nowNanos > 0 && admits(partition, name, isPrimary ? 1 : 2, nowNanos)) {
+                Pin copy = pin.toBuilder().setName(name).build();
                 // Outside the lock, because it may wait for the disk.
-                add(partition, name, new Kept(open.get(), endNanos, endNanos).until(untilNanos));
+                add(partition, name, new Kept(copy, open.get(), endNanos, endNanos).until(untilNanos));
             }
         } else if (pin.getTimeoutMillis() != 0) {
             renew(partition, name, timeoutNanos);
@@ -195,6 +204,21 @@ public final class PinnedStates {
             var expired = Maps.filterValues(kept.row(partition), pin -> pin.untilNanos - nowNanos <= 0);
             List.copyOf(expired.keySet()).forEach(name -> release(partition, name));
         }
+    }
+
+    /** The snapshots of one generation of a table. Each is listed once, however many of its partitions are here. */
+    public synchronized List<Open> openIn(String table, long tableEpoch, long nowNanos) {
+        var open = new HashMap<ByteString, Open>();
+        kept.rowMap().forEach((partition, pins) -> {
+            if (partition.table().equals(table) && partition.tableEpoch() == tableEpoch) {
+                pins.forEach((name, one) -> {
+                    if (one.untilNanos - nowNanos > 0) {
+                        open.putIfAbsent(name, new Open(one.pin, one.untilNanos - nowNanos));
+                    }
+                });
+            }
+        });
+        return List.copyOf(open.values());
     }
 
     /** For each table that has pins, their number in the partition that has the most. */

@@ -59,6 +59,9 @@ public interface ChangeAccess {
          * new entries for 5 s. Cheap: it sends no message.
          */
         OptionalLong unchangedTo();
+
+        /** Whether the request waits for new entries of a replica that is in reach, and not for a read of older entries. */
+        boolean isAtEnd();
     }
 
     /**

@@ -20,6 +20,8 @@ final class ChangeRequest {
      * did not fail.
      */
     long failingSinceNanos;
+    /** Whether the request needs a lookup, or has one in progress. Read from any thread. */
+    volatile boolean isBehind;
 
     private final Consumer<ChangeAccess.Response> then;
 

@@ -106,6 +106,11 @@ final class ChangeTail {
                         ? OptionalLong.of(request.after)
                         : OptionalLong.empty();
             }
+
+            @Override
+            public boolean isAtEnd() {
+                return !request.isBehind && unchangedTo().isPresent();
+            }
         };
     }
 
@@ -113,6 +118,7 @@ final class ChangeTail {
         if (waiters.reaches(request.after)) {
             waiters.add(request);
         } else {
+            request.isBehind = true;
             queued.add(request);
         }
     }
@@ -141,6 +147,7 @@ final class ChangeTail {
             var next = queued.iterator().next();
             queued.remove(next);
             if (waiters.reaches(next.after)) {
+                next.isBehind = false;
                 waiters.add(next);
             } else {
                 lookUp(next);
@@ -254,6 +261,7 @@ final class ChangeTail {
 
     private void lookUp(ChangeRequest request) {
         lookups++;
+        request.isBehind = true;
         lookingUp.add(request);
         var query = new Query.Changes(request.after, request.span, request.maxBytes, false);
         long index = request.after < waiters.tail() ? request.after + 1 : request.after;
@@ -280,6 +288,7 @@ final class ChangeTail {
     /** @return whether the request still needs a response */
     private boolean endLookup(ChangeRequest request) {
         lookups--;
+        request.isBehind = false;
         return lookingUp.remove(request);
     }
 

@@ -26,6 +26,7 @@ import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.EndMaintenanceRequest;
+import io.aitta.proto.v1.EndSnapshotRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
@@ -36,6 +37,8 @@ import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
+import io.aitta.proto.v1.ListSnapshotsRequest;
+import io.aitta.proto.v1.ListWatchesRequest;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.RebalanceRequest;
@@ -212,6 +215,10 @@ class AdminRejectionsTest {
                 no(GetTopRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetTopRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
                 no(GetTopRequest.newBuilder().setOrderValue(9), "BAD_OPTION", "order", "TopOrder"),
+                no(ListSnapshotsRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
+                no(ListSnapshotsRequest.newBuilder().setTable("default").setLimit(-1), "BAD_OPTION", "limit", "1000"),
+                no(ListWatchesRequest.newBuilder().setTable("default").setCursor("x"), "BAD_CURSOR", "cursor", "previous page"),
+                no(EndSnapshotRequest.newBuilder().setTable("default"), "BAD_SNAPSHOT", "id", "snapshot list"),
                 no(GetDiskUsageRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetDiskUsageRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
                 no(GetDiskUsageRequest.newBuilder().setPrefix("a"), "BAD_OPTION", "prefix", "needs a table"),

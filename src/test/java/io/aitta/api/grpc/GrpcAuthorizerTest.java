@@ -94,6 +94,8 @@ class GrpcAuthorizerTest {
             "Admin/DescribeTable",
             "Admin/ListPartitions",
             "Admin/DescribePartition",
+            "Admin/ListSnapshots",
+            "Admin/ListWatches",
             "Admin/ListMigrations");
 
     private static final Set<String> FOR_ADMINISTRATORS_OF_THE_TABLE = Set.of(
@@ -105,6 +107,7 @@ class GrpcAuthorizerTest {
             "Admin/SplitTable",
             "Admin/CompareReplicas",
             "Admin/GetDiskUsage",
+            "Admin/EndSnapshot",
             "Loads/BeginLoad",
             "Loads/DescribeLoad",
             "Loads/AppendRun",

@@ -64,7 +64,9 @@ class AdminRoutesTest {
             var asked = List.of("GetSlowLog", "GetTop", "GetDiskUsage", "ListUsers", "ListSettings")
                             .contains(route.name())
                     ? HttpGuard.RequiredPermission.READ_AS_ADMIN
-                    : HttpGuard.RequiredPermission.READ;
+                    : List.of("ListSnapshots", "ListWatches").contains(route.name())
+                            ? HttpGuard.RequiredPermission.READ_DATA
+                            : HttpGuard.RequiredPermission.READ;
             assertThat(route.need())
                     .as(route.name())
                     .isEqualTo(isRequest ? asked : HttpGuard.RequiredPermission.CHANGE);

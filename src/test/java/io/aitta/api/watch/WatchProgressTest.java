@@ -7,11 +7,13 @@ import io.aitta.api.Eventually;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
+import io.aitta.api.TestCalls;
 import io.aitta.api.WatchToken;
 import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
 import io.aitta.redis.codec.ElementCodec;
 import java.time.Duration;
@@ -77,6 +79,7 @@ class WatchProgressTest {
                 routing.now().table("default"), SlotRange.ALL, span, Optional.empty(), WatchEvents.Form.ELEMENTS);
         var stage = new WatchStage(
                 watched,
+                new OpenWatches(open.changes, open.partitions::nowMillis).describe(WatchRequest.getDefaultInstance(), TestCalls.within(Duration.ofMinutes(1))),
                 open.partitions,
                 open.changes,
                 routing,

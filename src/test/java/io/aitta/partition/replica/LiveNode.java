@@ -43,6 +43,7 @@ import io.aitta.platform.metrics.Tracing;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.OpenPage;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
@@ -57,6 +58,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -204,6 +206,7 @@ public final class LiveNode implements AutoCloseable {
                                 .build(),
                         List::of,
                         NodeReport::getDefaultInstance,
+                        _ -> CompletableFuture.completedFuture(OpenPage.getDefaultInstance()),
                         new SettingsReport(TestSettings.DEFAULTS))),
                 NodeAgent.NAME,
                 Props.empty().withDispatcherFromConfig(Replica.DISPATCHER));

@@ -346,6 +346,8 @@ class TopologyStateTest {
                                         method.getOptions().getIdempotencyLevel() != IdempotencyLevel.NO_SIDE_EFFECTS)
                                 // A failover replaces the cluster when there is no orchestrator.
                                 .filter(method -> !method.getName().equals("FailOver"))
+                                // It writes to the partitions of a table, not to the topology.
+                                .filter(method -> !method.getName().equals("EndSnapshot"))
                                 // It only reads, but has no idempotency level: see admin.proto.
                                 .filter(method -> !method.getName().equals("GetDiskUsage"))
                                 .map(method -> method.getInputType().getName())

@@ -38,6 +38,7 @@ public final class ClusterCommands {
             TopCommand.class,
             DiskUsageCommand.class,
             SlowLogCommand.class,
+            WatchesCommand.class,
             BenchCommand.class,
             InspectCommand.class);
 

@@ -2,6 +2,7 @@ package io.aitta.tools.cli.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.KeepAliveResponse;
@@ -31,6 +32,33 @@ class SnapshotAndLeaseCommandsTest extends SingleNodeFixture {
                 .startsWith("delete\ta\t");
         shell.runLine("snapshot close " + id).prints("OK\n");
         shell.runLine("get a --snapshot " + id).fails(3, "(SNAPSHOT_EXPIRED)\n");
+    }
+
+    @Test
+    void aListedIdEndsItsSnapshotButNeitherReadsNorClosesIt() {
+        shell.runLine("set a 1");
+        String taken = shell.runLine("snapshot take").out().strip();
+        var listed = shell.runLine("-o json snapshot list").json().get("snapshots");
+        String id = listed.get(listed.size() - 1).get("id").textValue();
+        assertThat(shell.runLine("snapshot list").out()).containsPattern(id + " .*127.0.0.1.* 20\\d\\d-");
+
+        shell.runLine("get a --snapshot " + id).fails(2, "(BAD_SNAPSHOT)\n");
+        shell.runLine("snapshot close " + id).fails(2, "(BAD_SNAPSHOT)\n");
+        shell.runLine("snapshot end " + taken).fails(2, "(BAD_SNAPSHOT)\n");
+        shell.runLine("get a --snapshot " + taken).prints("1\n");
+
+        shell.runLine("snapshot end " + id).prints("OK\n");
+        shell.runLine("get a --snapshot " + taken).fails(3, "(SNAPSHOT_EXPIRED)\n");
+        shell.runLine("snapshot end " + id).fails(1, "(SNAPSHOT_EXPIRED)\n");
+        assertThat(shell.runLine("snapshot list").out()).doesNotContain(id);
+    }
+
+    @Test
+    void aWatchIsListedWhileItRuns() {
+        try (var watch = new RunningCommand(new Shell(endpoints()), "watch --prefix listed/")) {
+            watch.await("it is listed", () -> shell.runLine("watches").out().matches("(?s).*prefix listed/ +0 +0m?s\n.*"));
+        }
+        Await.until("it is gone", () -> !shell.runLine("watches").out().contains("listed/"));
     }
 
     @Test

@@ -40,7 +40,8 @@ public final class OpenPages {
                 return page.setHasMore(true);
             }
             page.addEntries(entry);
-            keyBytes += entry.getWatch().getKey().size() + entry.getWatch().getPrefix().size();
+            keyBytes += entry.getWatch().getKey().size()
+                    + entry.getWatch().getPrefix().size();
         }
         return page;
     }

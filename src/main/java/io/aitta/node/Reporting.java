@@ -92,7 +92,8 @@ record Reporting(
     private CompletionStage<OpenPage> open(OpenQuery query) {
         return query.getIsOfWatches()
                 ? frontend.servers().grpc().watches().page(query)
-                : CompletableFuture.completedFuture(OpenSnapshots.page(base.resources().replicas().pinned(), query));
+                : CompletableFuture.completedFuture(
+                        OpenSnapshots.page(base.resources().replicas().pinned(), query));
     }
 
     private MembershipReport membership() {

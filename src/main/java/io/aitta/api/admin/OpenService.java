@@ -44,7 +44,8 @@ record OpenService(TopologySource messages, LiveStateCollector live, PartitionAc
         var query = query(table(request.getTable()), request.getCursor(), request.getLimit());
         return collect(query.build(), call)
                 .thenApply(page -> ListSnapshotsResponse.newBuilder()
-                        .addAllSnapshots(page.entries.stream().map(Entry::getSnapshot).toList())
+                        .addAllSnapshots(
+                                page.entries.stream().map(Entry::getSnapshot).toList())
                         .setCursor(page.cursor)
                         .addAllSilentNodes(page.silentNodes)
                         .build());
@@ -54,7 +55,8 @@ record OpenService(TopologySource messages, LiveStateCollector live, PartitionAc
         var query = query(table(request.getTable()), request.getCursor(), request.getLimit());
         return collect(query.setIsOfWatches(true).build(), call)
                 .thenApply(page -> ListWatchesResponse.newBuilder()
-                        .addAllWatches(page.entries.stream().map(Entry::getWatch).toList())
+                        .addAllWatches(
+                                page.entries.stream().map(Entry::getWatch).toList())
                         .setCursor(page.cursor)
                         .addAllSilentNodes(page.silentNodes)
                         .build());
@@ -106,7 +108,8 @@ record OpenService(TopologySource messages, LiveStateCollector live, PartitionAc
         if (Integer.compareUnsigned(limit, MAX_LIMIT) > 0) {
             throw ApiException.inField(ErrorReason.BAD_OPTION, "limit", "a page has at most " + MAX_LIMIT + " entries");
         } else if (!cursor.isEmpty() && !OpenPages.isCursor(cursor)) {
-            throw ApiException.inField(ErrorReason.BAD_CURSOR, "cursor", "give the cursor of the previous page, or none");
+            throw ApiException.inField(
+                    ErrorReason.BAD_CURSOR, "cursor", "give the cursor of the previous page, or none");
         }
         return OpenQuery.newBuilder()
                 .setTable(table.getName())
@@ -133,14 +136,18 @@ record OpenService(TopologySource messages, LiveStateCollector live, PartitionAc
                 hasMore |= report.getOpen().getHasMore();
             }
             var page = OpenPages.first(entries.stream(), query).build();
-            String cursor = hasMore || page.getHasMore() ? page.getEntriesList().getLast().getCursor() : "";
+            String cursor = hasMore || page.getHasMore()
+                    ? page.getEntriesList().getLast().getCursor()
+                    : "";
             return new Page(page.getEntriesList(), cursor, silent);
         });
     }
 
     private static Entry withNode(Entry entry, NodeId node) {
         return entry.hasWatch()
-                ? entry.toBuilder().setWatch(entry.getWatch().toBuilder().setNode(node.value())).build()
+                ? entry.toBuilder()
+                        .setWatch(entry.getWatch().toBuilder().setNode(node.value()))
+                        .build()
                 : entry;
     }
 }

@@ -168,7 +168,8 @@ public final class GrpcServer {
                 system.executionContext(),
                 services.lockCommands());
         var watches = new OpenWatches(services.changes(), services.partitions()::nowMillis);
-        var kv = KvService.factory(services.changes(), services.commands(), services.collections(), listings, watches, tables);
+        var kv = KvService.factory(
+                services.changes(), services.commands(), services.collections(), listings, watches, tables);
         var locks = new LeaseUpgrade(tables, services.changes(), kv);
         var rpcs = bind(services, kv, locks, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, live, recorder);
@@ -197,7 +198,15 @@ public final class GrpcServer {
                     .via(streams.flow())
                     .runForeach(ListingSnapshots::tick, system);
             return new GrpcServer(
-                    rpcs, watches, listener, binding, admission, streams, authorizer, expirations, system.executionContext());
+                    rpcs,
+                    watches,
+                    listener,
+                    binding,
+                    admission,
+                    streams,
+                    authorizer,
+                    expirations,
+                    system.executionContext());
         });
     }
 

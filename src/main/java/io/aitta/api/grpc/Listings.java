@@ -55,8 +55,8 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
                         throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
                     });
                     return Source.completionStage(taken)
-                            .flatMapConcat(
-                                    snapshot -> established.concat(listThenWatch(request, snapshot, from, hold, shown, call)))
+                            .flatMapConcat(snapshot ->
+                                    established.concat(listThenWatch(request, snapshot, from, hold, shown, call)))
                             .watchTermination((_, done) -> done.whenComplete((_, _) -> {
                                 hold.release();
                                 shown.close();
@@ -103,7 +103,12 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
     }
 
     private Source<WatchResponse, NotUsed> listThenWatch(
-            WatchRequest request, TableSnapshot snapshot, ListingToken from, ListingSnapshots.Hold hold, OpenWatches.Watch shown, Call call) {
+            WatchRequest request,
+            TableSnapshot snapshot,
+            ListingToken from,
+            ListingSnapshots.Hold hold,
+            OpenWatches.Watch shown,
+            Call call) {
         // A cursor is valid only with the very bytes of its snapshot.
         var start = from.getSnapshot().isEmpty()
                 ? ListingToken.newBuilder().setSnapshot(snapshot.encode()).build()

@@ -27,7 +27,8 @@ public final class OpenSnapshots {
         Pin pin = open.pin();
         // A hash, because any user of the table who knew the name could close the snapshot.
         String id = HexFormat.of()
-                .toHexDigits(Hashing.sha256().hashBytes(pin.getName().toByteArray()).asLong());
+                .toHexDigits(
+                        Hashing.sha256().hashBytes(pin.getName().toByteArray()).asLong());
         var info = SnapshotInfo.newBuilder()
                 .setId(id)
                 .setSinceMillis(pin.getSinceMillis())

@@ -107,19 +107,19 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
         return take(table, slots, pin, Call.ofOtherPort(deadlineNanos));
     }
 
-    private CompletionStage<TableSnapshot> take(
-            TableRoutes table, SlotRange slots, Pin.Builder pin, Call call) {
+    private CompletionStage<TableSnapshot> take(TableRoutes table, SlotRange slots, Pin.Builder pin, Call call) {
         if (Feature.PIN_OWNERS.isEnabledAt(table.clusterVersion())) {
             pin.setSinceMillis(partitions.nowMillis());
         } else {
             pin.clearOwner();
         }
-        return send(table, slots, Pins.take(pin, slots), call, call.deadlineNanos()).thenCompose(pinned -> {
-            if (pinned.reply() instanceof WriteReply.Unknown && renews(table)) {
-                send(table, slots, Pins.undo(pin.getName(), slots), call, laterDeadline());
-            }
-            return confirm(pinned, table, slots, call);
-        });
+        return send(table, slots, Pins.take(pin, slots), call, call.deadlineNanos())
+                .thenCompose(pinned -> {
+                    if (pinned.reply() instanceof WriteReply.Unknown && renews(table)) {
+                        send(table, slots, Pins.undo(pin.getName(), slots), call, laterDeadline());
+                    }
+                    return confirm(pinned, table, slots, call);
+                });
     }
 
     private CompletionStage<Response> send(

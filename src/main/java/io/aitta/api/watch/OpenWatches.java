@@ -92,7 +92,9 @@ public final class OpenWatches {
             info.setPrefix(request.getPrefix());
         }
         String id = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
-        var entry = Entry.newBuilder().setCursor(OpenPages.cursor(info.getSinceMillis(), id)).setWatch(info);
+        var entry = Entry.newBuilder()
+                .setCursor(OpenPages.cursor(info.getSinceMillis(), id))
+                .setWatch(info);
         return new Watch(request.getTable(), entry.build());
     }
 
@@ -117,7 +119,8 @@ public final class OpenWatches {
         return asked.thenCompose(backlog -> backlog.isPresent()
                         ? withLag(info, backlog.get(), ends)
                         : CompletableFuture.completedFuture(info.setStarting(true)))
-                .thenApply(measured -> watch.entry.toBuilder().setWatch(measured).build())
+                .thenApply(
+                        measured -> watch.entry.toBuilder().setWatch(measured).build())
                 .completeOnTimeout(watch.entry, LAG_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
@@ -146,7 +149,9 @@ public final class OpenWatches {
         var asked = changes.where(
                 partition,
                 reply -> end.complete(
-                        reply instanceof Response.RetainedRange kept ? OptionalLong.of(kept.index()) : OptionalLong.empty()));
+                        reply instanceof Response.RetainedRange kept
+                                ? OptionalLong.of(kept.index())
+                                : OptionalLong.empty()));
         return end.completeOnTimeout(OptionalLong.empty(), LAG_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                 .whenComplete((_, _) -> asked.withdraw());
     }

@@ -361,7 +361,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                     .thenAccept(measured -> measured.ifPresent(report::setDiskUsage));
         }
         if (query.hasOpen()) {
-            complete = complete.thenCompose(_ -> node.open().apply(query.getOpen())).thenAccept(report::setOpen);
+            complete = complete.thenCompose(_ -> node.open().apply(query.getOpen()))
+                    .thenAccept(report::setOpen);
         }
         complete.thenRun(() -> ask.replyTo()
                 .tell(new Reported(

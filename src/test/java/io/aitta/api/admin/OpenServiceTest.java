@@ -48,7 +48,11 @@ class OpenServiceTest {
     }
 
     private void snapshot(String node, long sinceMillis) {
-        report(node, sinceMillis, OpenPage.Entry.newBuilder().setSnapshot(SnapshotInfo.newBuilder().setSinceMillis(sinceMillis)));
+        report(
+                node,
+                sinceMillis,
+                OpenPage.Entry.newBuilder()
+                        .setSnapshot(SnapshotInfo.newBuilder().setSinceMillis(sinceMillis)));
     }
 
     private void watch(String node, long sinceMillis, int keyBytes) {
@@ -62,7 +66,8 @@ class OpenServiceTest {
         snapshot("n002", 20);
         snapshot("n002", 10);
 
-        var page = done(service.listSnapshots(ListSnapshotsRequest.newBuilder().setTable("users").build(), soon()));
+        var page = done(service.listSnapshots(
+                ListSnapshotsRequest.newBuilder().setTable("users").build(), soon()));
         assertThat(page.getSnapshotsList()).map(SnapshotInfo::getSinceMillis).containsExactly(10L, 20L);
         assertThat(page.getCursor()).isEmpty();
         assertThat(page.getSilentNodesList()).containsExactly("n003");
@@ -89,10 +94,13 @@ class OpenServiceTest {
 
     @Test
     void aSnapshotThatIsNotFoundMayBeOnASilentNode() {
-        nodes.health.keySet().forEach(node -> nodes.report(node, report -> report.setOpen(OpenPage.getDefaultInstance())));
+        nodes.health
+                .keySet()
+                .forEach(node -> nodes.report(node, report -> report.setOpen(OpenPage.getDefaultInstance())));
         nodes.silent.add(new NodeId("n002"));
 
-        var request = EndSnapshotRequest.newBuilder().setTable("users").setId(ID).build();
+        var request =
+                EndSnapshotRequest.newBuilder().setTable("users").setId(ID).build();
         assertThatThrownBy(() -> done(service.endSnapshot(request, soon())))
                 .hasMessageContaining("except perhaps on n002, which did not respond");
     }

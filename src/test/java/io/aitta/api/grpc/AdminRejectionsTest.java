@@ -217,7 +217,11 @@ class AdminRejectionsTest {
                 no(GetTopRequest.newBuilder().setOrderValue(9), "BAD_OPTION", "order", "TopOrder"),
                 no(ListSnapshotsRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(ListSnapshotsRequest.newBuilder().setTable("default").setLimit(-1), "BAD_OPTION", "limit", "1000"),
-                no(ListWatchesRequest.newBuilder().setTable("default").setCursor("x"), "BAD_CURSOR", "cursor", "previous page"),
+                no(
+                        ListWatchesRequest.newBuilder().setTable("default").setCursor("x"),
+                        "BAD_CURSOR",
+                        "cursor",
+                        "previous page"),
                 no(EndSnapshotRequest.newBuilder().setTable("default"), "BAD_SNAPSHOT", "id", "snapshot list"),
                 no(GetDiskUsageRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "table list"),
                 no(GetDiskUsageRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),

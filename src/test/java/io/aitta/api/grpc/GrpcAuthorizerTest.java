@@ -329,7 +329,8 @@ class GrpcAuthorizerTest {
 
             assertThat(response.contains("PERMISSION_DENIED"))
                     .as(name(method))
-                    .isEqualTo(!name(method).startsWith("Admin/"));
+                    .isEqualTo(
+                            !name(method).startsWith("Admin/") || name(method).matches(".*/List(Snapshots|Watches)"));
         }
     }
 

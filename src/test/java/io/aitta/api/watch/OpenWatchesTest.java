@@ -45,7 +45,9 @@ class OpenWatchesTest {
         watch(WatchRequest.newBuilder().setKey(copyFromUtf8("idle")));
         writeLargeKeys();
 
-        awaitWatch("the slow one lags", watch -> watch.hasPrefix() && watch.getLagEntries() > 0 && watch.getLagMillis() > 0);
+        awaitWatch(
+                "the slow one lags",
+                watch -> watch.hasPrefix() && watch.getLagEntries() > 0 && watch.getLagMillis() > 0);
         awaitWatch("the idle one does not", watch -> watch.hasKey() && isUpToDate(watch));
         assertThat(watches()).allSatisfy(watch -> {
             assertThat(watch.getNode()).isNotEmpty();
@@ -68,7 +70,8 @@ class OpenWatchesTest {
 
         awaitWatch("it is starting", watch -> watch.getStarting() && !watch.hasLagEntries());
         var admin = aitta.client().admin();
-        var snapshots = admin.listSnapshots(ListSnapshotsRequest.newBuilder().setTable(table.name()).build());
+        var snapshots = admin.listSnapshots(
+                ListSnapshotsRequest.newBuilder().setTable(table.name()).build());
         assertThat(snapshots.getSnapshotsList()).singleElement().matches(SnapshotInfo::getForWatch);
         admin.endSnapshot(EndSnapshotRequest.newBuilder()
                 .setTable(table.name())

@@ -79,7 +79,8 @@ class WatchProgressTest {
                 routing.now().table("default"), SlotRange.ALL, span, Optional.empty(), WatchEvents.Form.ELEMENTS);
         var stage = new WatchStage(
                 watched,
-                new OpenWatches(open.changes, open.partitions::nowMillis).describe(WatchRequest.getDefaultInstance(), TestCalls.within(Duration.ofMinutes(1))),
+                new OpenWatches(open.changes, open.partitions::nowMillis)
+                        .describe(WatchRequest.getDefaultInstance(), TestCalls.within(Duration.ofMinutes(1))),
                 open.partitions,
                 open.changes,
                 routing,

@@ -30,7 +30,8 @@ final class WatchesCommand extends AdminCliCommand {
     int execute() {
         var all = ListWatchesResponse.newBuilder();
         var silent = new TreeSet<String>();
-        var request = ListWatchesRequest.newBuilder().setTable(settings().table()).setLimit(1_000);
+        var request =
+                ListWatchesRequest.newBuilder().setTable(settings().table()).setLimit(1_000);
         do {
             var page = admin().listWatches(request.build());
             all.addAllWatches(page.getWatchesList());

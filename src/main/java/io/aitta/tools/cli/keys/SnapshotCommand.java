@@ -28,7 +28,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "snapshot",
         description = "Takes, lists and closes snapshots, at which reads see one state of a table.",
-        subcommands = {SnapshotCommand.TakeCommand.class, SnapshotCommand.CloseCommand.class, SnapshotCommand.ListCommand.class, SnapshotCommand.EndCommand.class})
+        subcommands = {
+            SnapshotCommand.TakeCommand.class,
+            SnapshotCommand.CloseCommand.class,
+            SnapshotCommand.ListCommand.class,
+            SnapshotCommand.EndCommand.class
+        })
 final class SnapshotCommand extends CommandGroup {
     @Command(
             name = "take",
@@ -97,7 +102,9 @@ final class SnapshotCommand extends CommandGroup {
         public Integer call() {
             var all = ListSnapshotsResponse.newBuilder();
             var silent = new TreeSet<String>();
-            var request = ListSnapshotsRequest.newBuilder().setTable(settings().table()).setLimit(1_000);
+            var request = ListSnapshotsRequest.newBuilder()
+                    .setTable(settings().table())
+                    .setLimit(1_000);
             do {
                 var page = admin().listSnapshots(request.build());
                 all.addAllSnapshots(page.getSnapshotsList());
@@ -139,9 +146,14 @@ final class SnapshotCommand extends CommandGroup {
         @Override
         public Integer call() {
             try {
-                admin().endSnapshot(EndSnapshotRequest.newBuilder().setTable(settings().table()).setId(id).build());
+                admin().endSnapshot(EndSnapshotRequest.newBuilder()
+                        .setTable(settings().table())
+                        .setId(id)
+                        .build());
             } catch (Rejected e) {
-                throw e.reason() == ErrorReason.SNAPSHOT_EXPIRED ? CommandException.notFound(CommandException.describe(e)) : e;
+                throw e.reason() == ErrorReason.SNAPSHOT_EXPIRED
+                        ? CommandException.notFound(CommandException.describe(e))
+                        : e;
             }
             return printResult("OK", () -> Json.object().put("done", true));
         }

@@ -56,7 +56,8 @@ class SnapshotAndLeaseCommandsTest extends SingleNodeFixture {
     @Test
     void aWatchIsListedWhileItRuns() {
         try (var watch = new RunningCommand(new Shell(endpoints()), "watch --prefix listed/")) {
-            watch.await("it is listed", () -> shell.runLine("watches").out().matches("(?s).*prefix listed/ +0 +0m?s\n.*"));
+            watch.await(
+                    "it is listed", () -> shell.runLine("watches").out().matches("(?s).*prefix listed/ +0 +0m?s\n.*"));
         }
         Await.until("it is gone", () -> !shell.runLine("watches").out().contains("listed/"));
     }

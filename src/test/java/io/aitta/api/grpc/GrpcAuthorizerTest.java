@@ -94,6 +94,8 @@ class GrpcAuthorizerTest {
             "Admin/DescribeTable",
             "Admin/ListPartitions",
             "Admin/DescribePartition",
+            "Admin/ListSnapshots",
+            "Admin/ListWatches",
             "Admin/ListMigrations");
 
     private static final Set<String> FOR_ADMINISTRATORS_OF_THE_TABLE = Set.of(
@@ -105,6 +107,7 @@ class GrpcAuthorizerTest {
             "Admin/SplitTable",
             "Admin/CompareReplicas",
             "Admin/GetDiskUsage",
+            "Admin/EndSnapshot",
             "Loads/BeginLoad",
             "Loads/DescribeLoad",
             "Loads/AppendRun",
@@ -326,7 +329,8 @@ class GrpcAuthorizerTest {
 
             assertThat(response.contains("PERMISSION_DENIED"))
                     .as(name(method))
-                    .isEqualTo(!name(method).startsWith("Admin/"));
+                    .isEqualTo(
+                            !name(method).startsWith("Admin/") || name(method).matches(".*/List(Snapshots|Watches)"));
         }
     }
 

@@ -29,7 +29,10 @@ final class LockWait implements ResumableStream.Handler<AcquireResponse> {
     /** A node may end the wait this much too early by the client's clock. */
     private static final long TIMER_TOLERANCE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** A node may spend this long on removing the waiters of a failed node, before it responds to a call that does not wait. */
+    /**
+     * Before cluster version 8, a node may spend this long on removing the waiters of a failed node, before it responds to a
+     * call that does not wait.
+     */
     private static final Duration QUEUE_CLEANUP = Duration.ofSeconds(3);
 
     /** How often a late grant is renewed before the cluster counts as too slow for the lease. */

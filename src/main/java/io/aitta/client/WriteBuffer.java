@@ -4,15 +4,20 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TransactionOperation;
+import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /** The writes of one attempt of {@link AittaTable#transact}, until its commit. Not thread-safe. */
 final class WriteBuffer {
+    /** As the nodes read it. Java would also accept a plus sign, and the digits of other scripts. */
+    private static final Pattern INTEGER = Pattern.compile("-?0*[0-9]{1,19}");
+
     /** @param value what a read returns after the operation */
     private record Write(Operation operation, Optional<VersionedValue> value) {}
 
@@ -98,19 +103,14 @@ final class WriteBuffer {
     }
 
     private static long numberIn(ByteString value) {
-        try {
-            String text = value.toStringUtf8();
-            long number = Long.parseLong(text);
-            if (!Long.toString(number).equals(text)) {
-                throw new NumberFormatException("a plus sign or leading zeros");
-            }
-            return number;
-        } catch (NumberFormatException e) {
+        String text = value.toStringUtf8();
+        if (!INTEGER.matcher(text).matches() || new BigInteger(text).bitLength() >= Long.SIZE) {
             throw new Rejected(
                     Rejected.Kind.PRECONDITION,
                     ErrorReason.NOT_A_NUMBER,
                     "the value of an incremented key is not a 64-bit decimal integer");
         }
+        return Long.parseLong(text);
     }
 
     private static long sum(long a, long b) {

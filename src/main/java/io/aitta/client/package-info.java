@@ -55,7 +55,8 @@
  * }</pre>
  *
  * <p>{@link io.aitta.client.AittaTable#transact} runs a function as a transaction, a {@link io.aitta.client.Snapshot}
- * reads one state of a whole table, and the keys of a {@link io.aitta.client.KeyLease} vanish with their process.
+ * reads one state of a whole table, and the keys of a {@link io.aitta.client.KeyLease} or a
+ * {@link io.aitta.client.Registration} vanish with their process.
  *
  * <p>One call can read or write multiple keys across partitions. Each key has its own outcome:
  *
@@ -91,7 +92,7 @@
  *
  * <p>Inside, {@code Router} chooses the node for a request, {@code RetryingInvoker} decides whether it may be retried,
  * {@code Transactor} whether a function runs again, {@code LockWait} how long to wait for a lock, and {@code Renewals}
- * when a lease is lost. Only {@code Callbacks} runs the application's listeners. Jackson and Micrometer are optional, so
+ * when a lease is renewed or lost. Only {@code Callbacks} runs the application's listeners. Jackson and Micrometer are optional, so
  * only one class may use each.
  */
 package io.aitta.client;

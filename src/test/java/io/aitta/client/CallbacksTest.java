@@ -8,7 +8,7 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetRequest;
-import io.aitta.proto.v1.RenewRequest;
+import io.aitta.proto.v1.RenewAllRequest;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -78,7 +78,7 @@ class CallbacksTest extends SingleNodeFixture {
             assertThat(table.typed(Codec.string()).get("k").get()).contains("v");
 
             var lease = table.mutex("m").withLease(Duration.ofSeconds(5)).acquire();
-            Await.until("a renewal", () -> !proxy.requests(RenewRequest.class).isEmpty());
+            Await.until("a renewal", () -> !proxy.requests(RenewAllRequest.class).isEmpty());
             table.delete("m").await();
             lease.lost().toCompletableFuture().get();
         }

@@ -13,6 +13,7 @@ import io.aitta.proto.v1.ValueType;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -101,11 +102,14 @@ class CompletenessTest extends SingleNodeFixture {
     }
 
     private static void useLeases(AittaTable table) {
-        try (var lease = table.lease(HOUR)) {
+        try (var lease = table.lease(HOUR, LeaseOptions.DEFAULT.beside(KEY).withHolder("ann"))) {
             var attached = SetOptions.DEFAULT.attachedTo(lease);
             table.set(KEY, ONE, attached).await();
             table.multiSet(List.of(Map.entry(KEY, ONE)), attached).await();
             table.transaction(Transaction.of(Operation.set(KEY, ONE, attached))).await();
+            var keeping = SetOptions.DEFAULT.keepingLease();
+            table.set(KEY, ONE, keeping).await();
+            table.transaction(Transaction.of(Operation.set(KEY, ONE, keeping))).await();
             table.keepAlive(lease.id()).await();
         }
     }
@@ -122,17 +126,22 @@ class CompletenessTest extends SingleNodeFixture {
         // On a slow machine, a lease can be lost before its first renewal.
         boolean isRenewed = false;
         while (!isRenewed) {
-            try (var lease = mutex.tryAcquire(HOUR).orElseThrow()) {
-                // The lease ends at most 4 s from now, until a renewal moves its end.
-                long start = System.nanoTime();
-                Await.until("the lease is renewed or lost", () -> {
-                    long elapsedNanos = System.nanoTime() - start;
-                    return !lease.isHeld()
-                            || lease.remaining().plusNanos(elapsedNanos).toMillis() > 4_000;
-                });
-                isRenewed = lease.isHeld();
+            try (var lock = mutex.tryAcquire(HOUR).orElseThrow();
+                    var lease = table.lease(Duration.ofSeconds(5))) {
+                isRenewed = isRenewed(lock::remaining) && isRenewed(lease::remaining);
             }
         }
+    }
+
+    /** A lease ends at most 4 s from now, until a renewal moves its end. Returns false if it is lost before. */
+    private static boolean isRenewed(Supplier<Duration> remaining) {
+        long start = System.nanoTime();
+        Await.until("the lease is renewed or lost", () -> {
+            long elapsedNanos = System.nanoTime() - start;
+            Duration left = remaining.get();
+            return left.isZero() || left.plusNanos(elapsedNanos).toMillis() > 4_000;
+        });
+        return remaining.get().isPositive();
     }
 
     private static void manageTables(AittaClient client) {

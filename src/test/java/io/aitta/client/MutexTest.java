@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -83,6 +84,7 @@ class MutexTest extends SingleNodeFixture {
             var waiters = Stream.generate(() -> enqueue(proxy, mutexOf(other)))
                     .limit(4)
                     .toList();
+            assertThat(table.countExactly(KeyRange.all()).await().keys()).as("the queue is no key").isOne();
             waiters.get(1).cancel(true);
             Await.until(
                     "it has left", () -> !proxy.responses(ReleaseResponse.class).isEmpty());
@@ -141,14 +143,17 @@ class MutexTest extends SingleNodeFixture {
 
     @Test
     @Tag("slow")
-    void aSingleAttemptGetsPastTheWaiterOfAFailedNode() throws Exception {
-        table.set("{a}lock:lock-queue", "+ waiter failed-node\n").await();
-        try (var client = AittaClient.builder().endpoints(endpoints()).build()) {
-            client.table("default")
-                    .mutex("{a}lock")
-                    .tryAcquire(Duration.ZERO)
-                    .orElseThrow()
-                    .close();
+    void aSingleAttemptOutlastsItsDeadlineWhileAnOldNodeRemovesFailedWaiters() throws Exception {
+        try (var proxy = new GrpcProxy(aitta.endpoint());
+                var other = proxy.connect()) {
+            var deadline = Duration.ofSeconds(1);
+            proxy.edit(AcquireRequest.class, request -> {
+                Await.pass(deadline);
+                return request;
+            });
+            var attempt = other.table("default").withDeadline(deadline).mutex("slow").withLease(Duration.ofMinutes(1));
+
+            assertThat(attempt.tryAcquire(Duration.ZERO)).isPresent();
         }
     }
 

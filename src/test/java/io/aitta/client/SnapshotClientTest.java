@@ -26,6 +26,37 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class SnapshotClientTest extends SingleNodeFixture {
     @Test
+    void anotherClientContinuesAScanAtADetachedSnapshot() {
+        var table = createTable("t", 4);
+        table.multiSet(Map.of("a", "1", "b", "2", "c", "3")).await();
+        var options = ScanOptions.DEFAULT.ordered().pageSize(1);
+        String token;
+        ScanPage first;
+        try (var client = AittaClient.builder().endpoints(endpoints()).build();
+                var snapshot = client.table("t").withDeadline(Duration.ofSeconds(30)).snapshot()) {
+            first = snapshot.scanPage(KeyRange.all(), options, ByteString.EMPTY).await();
+            token = snapshot.detach();
+        }
+        table.set("b", "new").await();
+
+        try (var snapshot = table.openSnapshot(token);
+                var feed = snapshot.watch(WatchTarget.table())) {
+            assertThat(snapshot.token()).isEqualTo(token);
+            var second = snapshot.scanPage(KeyRange.all(), options, first.cursor()).await();
+            assertThat(second.entries()).map(entry -> entry.value().utf8()).containsExactly("2");
+            assertThat(feed.take().value().toStringUtf8()).isEqualTo("new");
+        }
+
+        assertThatThrownBy(() -> table.openSnapshot(token).get("a").await())
+                .isInstanceOfSatisfying(
+                        AittaException.Rejected.class,
+                        e -> assertThat(e.reason()).isEqualTo(ErrorReason.SNAPSHOT_EXPIRED));
+        for (String text : List.of("", ".", "a.", "not a token")) {
+            assertThatThrownBy(() -> table.openSnapshot(text)).isInstanceOf(IllegalArgumentException.class);
+        }
+    }
+
+    @Test
     void allReadsAndAWatchOfASnapshotAgreeOnOneState() {
         var table = createTable("t", 4);
         table.multiSet(Map.of("a", "1", "b", "2", "c", "3")).await();

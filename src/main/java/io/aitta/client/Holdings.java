@@ -85,7 +85,8 @@ final class Holdings {
         /** An id of another form, as from before cluster version 8, goes to any node, which forwards the call. */
         @Override
         public Router.Place place() {
-            return new Router.Place(table, WITH_SLOT.matcher(id).matches() ? HexFormat.fromHexDigits(id, 0, 4) >> 1 : 0);
+            return new Router.Place(
+                    table, WITH_SLOT.matcher(id).matches() ? HexFormat.fromHexDigits(id, 0, 4) >> 1 : 0);
         }
 
         @Override
@@ -98,11 +99,7 @@ final class Holdings {
             // An extension without a response does no harm, so it is reported as a failure, and not as an unknown
             // outcome.
             return new RetryableCall.Single<>(
-                    KvGrpc.getKeepAliveMethod(),
-                    IdempotencyLevel.NO_SIDE_EFFECTS,
-                    place(),
-                    request,
-                    result);
+                    KvGrpc.getKeepAliveMethod(), IdempotencyLevel.NO_SIDE_EFFECTS, place(), request, result);
         }
 
         @Override

@@ -64,7 +64,11 @@ public final class Operation {
     public static Operation set(ByteString key, ByteString value, SetOptions options) {
         var request = options.unconditional();
         return new Operation(key, builder -> {
-            var set = builder.getSetBuilder().setKey(key).setValue(value).setLease(request.getLease()).setKeepLease(request.getKeepLease());
+            var set = builder.getSetBuilder()
+                    .setKey(key)
+                    .setValue(value)
+                    .setLease(request.getLease())
+                    .setKeepLease(request.getKeepLease());
             if (request.hasTimeToLiveMillis()) {
                 set.setTimeToLiveMillis(request.getTimeToLiveMillis());
             }

@@ -84,7 +84,8 @@ final class ReadSet {
     /** Throws if a required lock is lost. A failed commit does not tell which of its conditions did not hold. */
     void checkLocks() {
         for (Compare lock : locks) {
-            if (!await(table.transaction(Transaction.builder().when(lock).build())).succeeded()) {
+            if (!await(table.transaction(Transaction.builder().when(lock).build()))
+                    .succeeded()) {
                 throw new Rejected(
                         Rejected.Kind.PRECONDITION,
                         ErrorReason.LEASE_NOT_FOUND,

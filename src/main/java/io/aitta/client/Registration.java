@@ -77,7 +77,8 @@ public final class Registration implements AutoCloseable {
         List<KeyLease> leases;
         synchronized (this) {
             isClosed = true;
-            leases = Stream.concat(Stream.ofNullable(written), Stream.ofNullable(newest)).toList();
+            leases = Stream.concat(Stream.ofNullable(written), Stream.ofNullable(newest))
+                    .toList();
         }
         // If they differ, the first one is lost, so closing it never throws.
         leases.forEach(KeyLease::close);
@@ -88,7 +89,8 @@ public final class Registration implements AutoCloseable {
         KeyLease lease = table.lease(duration, LeaseOptions.DEFAULT.beside(key));
         try {
             begin(lease);
-            table.set(key, value, SetOptions.DEFAULT.neverExpiring().attachedTo(lease)).await();
+            table.set(key, value, SetOptions.DEFAULT.neverExpiring().attachedTo(lease))
+                    .await();
         } catch (RuntimeException e) {
             try (lease) {
                 throw e;
@@ -112,7 +114,9 @@ public final class Registration implements AutoCloseable {
         long millis = BACKOFF_MILLIS.jitteredDelay(failures, ThreadLocalRandom.current()::nextLong);
         table.scope
                 .holdings()
-                .schedule(() -> Thread.startVirtualThread(() -> attempt(failures)), TimeUnit.MILLISECONDS.toNanos(millis));
+                .schedule(
+                        () -> Thread.startVirtualThread(() -> attempt(failures)),
+                        TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
     private void attempt(int failures) {

@@ -43,7 +43,11 @@ final class RenewAllCall extends RetryableCall<RenewAllRequest, RenewAllResponse
 
     private RenewAllCall(List<Renewals> batch, RenewAllRequest.Builder request, long sentNanos) {
         // A renewal without a response does no harm, so it counts as a read.
-        super(LockingGrpc.getRenewAllMethod(), IdempotencyLevel.NO_SIDE_EFFECTS, batch.getFirst().place(), request);
+        super(
+                LockingGrpc.getRenewAllMethod(),
+                IdempotencyLevel.NO_SIDE_EFFECTS,
+                batch.getFirst().place(),
+                request);
         this.request = request.setTable(table());
         this.sentNanos = sentNanos;
         askFor(batch);
@@ -55,7 +59,9 @@ final class RenewAllCall extends RetryableCall<RenewAllRequest, RenewAllResponse
      */
     static void send(RetryingInvoker calls, List<Renewals> due, long now) {
         // In the order of the slots, each of several requests needs few partitions, and goes to the primary of one.
-        var sorted = due.stream().sorted(Comparator.comparingInt(renewals -> renewals.place().slot())).toList();
+        var sorted = due.stream()
+                .sorted(Comparator.comparingInt(renewals -> renewals.place().slot()))
+                .toList();
         int from = 0;
         long claimBytes = 0;
         for (int to = 1; to <= sorted.size(); to++) {
@@ -72,10 +78,14 @@ final class RenewAllCall extends RetryableCall<RenewAllRequest, RenewAllResponse
 
     private static void sendBatch(RetryingInvoker calls, List<Renewals> batch, long now) {
         // With a longer deadline, a silent node would cost the shortest lease its chance to try another one.
-        Duration deadline = batch.stream().map(Renewals::deadline).min(Comparator.naturalOrder()).orElseThrow();
+        Duration deadline = batch.stream()
+                .map(Renewals::deadline)
+                .min(Comparator.naturalOrder())
+                .orElseThrow();
         var call = new RenewAllCall(batch, RenewAllRequest.newBuilder(), now);
         calls.beginInternal(call, deadline).whenComplete((_, failure) -> {
-            if (failure != null && ONLY_FOR_BATCHES.contains(AittaException.of(failure).reason())) {
+            if (failure != null
+                    && ONLY_FOR_BATCHES.contains(AittaException.of(failure).reason())) {
                 Stream.concat(call.leases.stream(), call.locks.stream()).forEach(Renewals::renewAlone);
             }
         });
@@ -92,7 +102,8 @@ final class RenewAllCall extends RetryableCall<RenewAllRequest, RenewAllResponse
                     leases.add(renewals);
                 }
                 case Holdings.Claimed lock -> {
-                    request.addLocks(RenewAllRequest.Lock.newBuilder().setKey(lock.key()).setClaim(lock.claim()));
+                    request.addLocks(
+                            RenewAllRequest.Lock.newBuilder().setKey(lock.key()).setClaim(lock.claim()));
                     locks.add(renewals);
                 }
             }

@@ -76,7 +76,9 @@ final class RenewalSchedule {
         Map<String, List<Renewals>> dueByTable = new HashMap<>();
         for (Renewals renewals : takeUntil(now)) {
             if (renewals.wake(now)) {
-                dueByTable.computeIfAbsent(renewals.place().table(), _ -> new ArrayList<>()).add(renewals);
+                dueByTable
+                        .computeIfAbsent(renewals.place().table(), _ -> new ArrayList<>())
+                        .add(renewals);
             }
         }
         dueByTable.values().forEach(due -> RenewAllCall.send(calls, due, now));

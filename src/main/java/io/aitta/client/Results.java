@@ -35,7 +35,8 @@ final class Results {
             return new ReadOutcome.Failed(Failures.of(read.getError()));
         }
         return read.getFound()
-                ? new ReadOutcome.Found(value(read.getValue(), read.getVersion(), read.getRemainingMillis(), read.getLease()))
+                ? new ReadOutcome.Found(
+                        value(read.getValue(), read.getVersion(), read.getRemainingMillis(), read.getLease()))
                 : new ReadOutcome.Missing();
     }
 
@@ -53,7 +54,8 @@ final class Results {
 
     static Optional<TimeToLive> timeToLive(TimeToLiveResponse reply) {
         return reply.getFound()
-                ? Optional.of(new TimeToLive(reply.getVersion(), remaining(reply.getRemainingMillis()), lease(reply.getLease())))
+                ? Optional.of(new TimeToLive(
+                        reply.getVersion(), remaining(reply.getRemainingMillis()), lease(reply.getLease())))
                 : Optional.empty();
     }
 
@@ -102,8 +104,11 @@ final class Results {
             case GET ->
                 new Step.Got(
                         result.getExisted()
-                                ? Optional.of(
-                                        value(result.getValue(), result.getVersion(), result.getRemainingMillis(), result.getLease()))
+                                ? Optional.of(value(
+                                        result.getValue(),
+                                        result.getVersion(),
+                                        result.getRemainingMillis(),
+                                        result.getLease()))
                                 : Optional.empty());
             case SET -> new Step.Set(result.getExisted(), result.getVersion());
             case DELETE -> new Step.Deleted(result.getExisted());
@@ -120,7 +125,8 @@ final class Results {
 
     static Optional<VersionedValue> previous(boolean present, PreviousValue previous) {
         return present
-                ? Optional.of(new VersionedValue(previous.getValue(), previous.getVersion(), remaining(previous.getRemainingMillis())))
+                ? Optional.of(new VersionedValue(
+                        previous.getValue(), previous.getVersion(), remaining(previous.getRemainingMillis())))
                 : Optional.empty();
     }
 

@@ -151,7 +151,8 @@ public sealed class TypedReader<K, V> permits TypedTable {
     }
 
     Entry<K, V> entry(K key, ByteString encodedKey, VersionedValue value) {
-        return new Entry<>(key, decode(values, value.bytes(), encodedKey), value.version(), value.timeToLive(), value.lease());
+        return new Entry<>(
+                key, decode(values, value.bytes(), encodedKey), value.version(), value.timeToLive(), value.lease());
     }
 
     private static <T> ByteString encode(Codec<T> codec, T object) {

@@ -31,7 +31,8 @@ final class WriteBuffer {
 
     /** @param readLease the lease with which the function has read the key from the table; empty if it knows of none */
     void set(ByteString key, ByteString value, SetOptions options, String readLease) {
-        var write = Operation.set(key, value, options.replacesLease() ? options : keepingLease(key, options, readLease));
+        var write =
+                Operation.set(key, value, options.replacesLease() ? options : keepingLease(key, options, readLease));
         var set = write.message().getSet();
         String lease = set.getKeepLease() ? readLease : set.getLease();
         put(write, Optional.of(Results.value(value, 0, set.getTimeToLiveMillis(), lease)));
@@ -42,7 +43,8 @@ final class WriteBuffer {
         if (!covers(key)) {
             return readLease.isEmpty() ? options : options.keepingLease();
         }
-        // The commit will lack the earlier write, so this one must leave the lease as that one would: none after a deletion.
+        // The commit will lack the earlier write, so this one must leave the lease as that one would: none after a
+        // deletion.
         Write earlier = keys.get(key);
         var set = earlier == null
                 ? TransactionOperation.Set.getDefaultInstance()
@@ -131,7 +133,9 @@ final class WriteBuffer {
         copy.keys.putAll(between(keys, range));
         copy.keys.keySet().removeIf(key -> !range.contains(key));
         copy.deletedRanges.addAll(deletedRanges);
-        var incremented = between(increments, range).keySet().stream().filter(range::contains).toList();
+        var incremented = between(increments, range).keySet().stream()
+                .filter(range::contains)
+                .toList();
         var values = read.apply(incremented).iterator();
         incremented.forEach(key -> copy.put(Operation.increment(key, 0), values.next()));
         return copy;

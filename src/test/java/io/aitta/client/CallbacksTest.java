@@ -78,7 +78,8 @@ class CallbacksTest extends SingleNodeFixture {
             assertThat(table.typed(Codec.string()).get("k").get()).contains("v");
 
             var lease = table.mutex("m").withLease(Duration.ofSeconds(5)).acquire();
-            Await.until("a renewal", () -> !proxy.requests(RenewAllRequest.class).isEmpty());
+            Await.until(
+                    "a renewal", () -> !proxy.requests(RenewAllRequest.class).isEmpty());
             table.delete("m").await();
             lease.lost().toCompletableFuture().get();
         }

@@ -119,11 +119,22 @@ class KeyLeaseTest extends SingleNodeFixture {
                             read.await().got(1).orElseThrow().lease(),
                             table.get("a").await().orElseThrow().lease(),
                             table.timeToLive("a").await().orElseThrow().lease(),
-                            ((ReadOutcome.Found) table.multiGet(List.of(copyFromUtf8("a"))).await().getFirst()).value().lease(),
-                            table.scan(KeyRange.all(), ScanOptions.DEFAULT.keysOnly()).next().value().lease(),
-                            table.typed(Codec.string()).scan(KeyRange.all(), ScanOptions.DEFAULT).next().lease()))
+                            ((ReadOutcome.Found) table.multiGet(List.of(copyFromUtf8("a")))
+                                            .await()
+                                            .getFirst())
+                                    .value()
+                                    .lease(),
+                            table.scan(KeyRange.all(), ScanOptions.DEFAULT.keysOnly())
+                                    .next()
+                                    .value()
+                                    .lease(),
+                            table.typed(Codec.string())
+                                    .scan(KeyRange.all(), ScanOptions.DEFAULT)
+                                    .next()
+                                    .lease()))
                     .containsOnly(Optional.of(lease.id()));
-            assertThatIllegalArgumentException().isThrownBy(() -> table.typed(Codec.string()).multiSet(Map.of("a", "4"), keeping));
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> table.typed(Codec.string()).multiSet(Map.of("a", "4"), keeping));
 
             table.set("a", "4", keeping.detached()).await();
             assertThat(table.get("a").await().orElseThrow().lease()).isEmpty();
@@ -139,7 +150,9 @@ class KeyLeaseTest extends SingleNodeFixture {
                 var feed = before.watch(WatchTarget.table())) {
             table.delete("deleted").await();
             lease.close();
-            assertThat(List.of(feed.take(), feed.take())).map(Change::leaseEnded).containsExactly(false, true);
+            assertThat(List.of(feed.take(), feed.take()))
+                    .map(Change::leaseEnded)
+                    .containsExactly(false, true);
         }
     }
 
@@ -169,15 +182,19 @@ class KeyLeaseTest extends SingleNodeFixture {
 
     @Test
     void aLeaseIsRoutedLikeTheKeyBesideItAndNamesItsHolder() {
-        var channel = ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
+        var channel =
+                ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
         try (var lease = table.lease(HOUR, LeaseOptions.DEFAULT.beside("{t}a").withHolder("ann"))) {
             assertThat(new Holdings.Granted("default", lease.id()).place())
                     .isEqualTo(new Router.Place("default", copyFromUtf8("{t}b").toByteArray()));
 
             var request = DescribeLeaseRequest.newBuilder().setTable("default").setLease(lease.id());
-            var described = KvGrpc.newBlockingStub(channel).describeLease(request.build()).getLease();
+            var described = KvGrpc.newBlockingStub(channel)
+                    .describeLease(request.build())
+                    .getLease();
             assertThat(described.getHolder()).isEqualTo("ann");
-            assertThat(described.getOwner().getProcess()).matches(ProcessHandle.current().pid() + "@[!-~]+");
+            assertThat(described.getOwner().getProcess())
+                    .matches(ProcessHandle.current().pid() + "@[!-~]+");
         } finally {
             channel.shutdownNow();
         }
@@ -188,26 +205,36 @@ class KeyLeaseTest extends SingleNodeFixture {
         try (var proxy = new GrpcProxy(aitta.endpoint());
                 var client = proxy.connect()) {
             // The client counts on 1 s, but a slow machine cannot make the node end a lease.
-            proxy.edit(GrantLeaseRequest.class, grant -> grant.toBuilder().setLeaseMillis(HOUR.toMillis()).build());
+            proxy.edit(
+                    GrantLeaseRequest.class,
+                    grant -> grant.toBuilder().setLeaseMillis(HOUR.toMillis()).build());
             var registration = client.table("default").withDeadline(HOUR).register("a", "1", Duration.ofSeconds(1));
             String first = table.get("a").await().orElseThrow().lease().orElseThrow();
             var isRejecting = new AtomicBoolean(true);
             proxy.edit(SetRequest.class, set -> {
                 if (isRejecting.get()) {
-                    throw GrpcProxy.error(Status.Code.NOT_FOUND, "TABLE_NOT_FOUND", "no table", Duration.ZERO, Map.of());
+                    throw GrpcProxy.error(
+                            Status.Code.NOT_FOUND, "TABLE_NOT_FOUND", "no table", Duration.ZERO, Map.of());
                 }
                 return set;
             });
 
             Await.until("an attempt has failed", () -> {
-                table.get("a").await().flatMap(VersionedValue::lease).map(table::revokeLease).ifPresent(AittaFuture::await);
+                table.get("a")
+                        .await()
+                        .flatMap(VersionedValue::lease)
+                        .map(table::revokeLease)
+                        .ifPresent(AittaFuture::await);
                 return registration.error().isPresent();
             });
             assertThat(registration.isRegistered()).isFalse();
 
             isRejecting.set(false);
             Await.until("an attempt has succeeded", () -> registration.error().isEmpty());
-            assertThat(table.get("a").await().orElseThrow().lease()).isPresent().get().isNotEqualTo(first);
+            assertThat(table.get("a").await().orElseThrow().lease())
+                    .isPresent()
+                    .get()
+                    .isNotEqualTo(first);
 
             registration.close();
             assertThat(registration.isRegistered()).isFalse();
@@ -225,7 +252,8 @@ class KeyLeaseTest extends SingleNodeFixture {
         }
         try (var proxy = new GrpcProxy(aitta.endpoint());
                 var client = proxy.connect()) {
-            assertThatThrownBy(() -> client.table("t").register("", "1", HOUR)).isInstanceOf(AittaException.Rejected.class);
+            assertThatThrownBy(() -> client.table("t").register("", "1", HOUR))
+                    .isInstanceOf(AittaException.Rejected.class);
             String lease = proxy.responses(GrantLeaseResponse.class).getLast().getLease();
             assertThat(expiring.keepAlive(lease).await()).isFalse();
         }

@@ -18,7 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -84,7 +83,9 @@ class MutexTest extends SingleNodeFixture {
             var waiters = Stream.generate(() -> enqueue(proxy, mutexOf(other)))
                     .limit(4)
                     .toList();
-            assertThat(table.countExactly(KeyRange.all()).await().keys()).as("the queue is no key").isOne();
+            assertThat(table.countExactly(KeyRange.all()).await().keys())
+                    .as("the queue is no key")
+                    .isOne();
             waiters.get(1).cancel(true);
             Await.until(
                     "it has left", () -> !proxy.responses(ReleaseResponse.class).isEmpty());
@@ -151,7 +152,8 @@ class MutexTest extends SingleNodeFixture {
                 Await.pass(deadline);
                 return request;
             });
-            var attempt = other.table("default").withDeadline(deadline).mutex("slow").withLease(Duration.ofMinutes(1));
+            var attempt =
+                    other.table("default").withDeadline(deadline).mutex("slow").withLease(Duration.ofMinutes(1));
 
             assertThat(attempt.tryAcquire(Duration.ZERO)).isPresent();
         }

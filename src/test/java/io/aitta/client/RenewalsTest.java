@@ -64,7 +64,8 @@ class RenewalsTest extends SingleNodeFixture {
     }
 
     private static Holdings.Claimed claimed(String key, String holder) {
-        var claim = Claim.newBuilder().setId("id").setLeaseMillis(LEASE.toMillis()).setHolder(holder);
+        var claim =
+                Claim.newBuilder().setId("id").setLeaseMillis(LEASE.toMillis()).setHolder(holder);
         return new Holdings.Claimed("default", ByteString.copyFromUtf8(key), claim.build());
     }
 
@@ -78,10 +79,17 @@ class RenewalsTest extends SingleNodeFixture {
     @Test
     void leasesOfAnyAgeBecomeDueAtAFewTimesAndNeverLate() {
         long fifth = Duration.ofSeconds(2).toNanos();
-        var sent = LongStream.iterate(-fifth / 2, nanos -> nanos < fifth / 2, nanos -> nanos + fifth / 100).boxed().toList();
+        var sent = LongStream.iterate(-fifth / 2, nanos -> nanos < fifth / 2, nanos -> nanos + fifth / 100)
+                .boxed()
+                .toList();
 
-        assertThat(sent).allSatisfy(nanos -> assertThat(Renewals.renewalAfter(nanos, fifth) - nanos).isBetween(fifth * 3 / 4, fifth));
-        assertThat(sent.stream().map(nanos -> Renewals.renewalAfter(nanos, fifth)).distinct()).hasSizeLessThanOrEqualTo(9);
+        assertThat(sent)
+                .allSatisfy(nanos ->
+                        assertThat(Renewals.renewalAfter(nanos, fifth) - nanos).isBetween(fifth * 3 / 4, fifth));
+        assertThat(sent.stream()
+                        .map(nanos -> Renewals.renewalAfter(nanos, fifth))
+                        .distinct())
+                .hasSizeLessThanOrEqualTo(9);
     }
 
     @Test
@@ -117,14 +125,19 @@ class RenewalsTest extends SingleNodeFixture {
 
     @Test
     void onlyTheRenewalsWithUnknownResultsAreRepeated() {
-        proxy.stub(RenewAllRequest.class, request -> request.getLeasesCount() == 0
-                ? allHeld(request)
-                : allHeld(request).toBuilder().setLocks(0, Result.RESULT_UNSPECIFIED).build());
+        proxy.stub(
+                RenewAllRequest.class,
+                request -> request.getLeasesCount() == 0
+                        ? allHeld(request)
+                        : allHeld(request).toBuilder()
+                                .setLocks(0, Result.RESULT_UNSPECIFIED)
+                                .build());
 
         var all = start(List.of(granted(), claimed("lock", "")));
 
         Await.until("all are renewed", () -> all.stream().allMatch(RenewalsTest::isRenewed));
-        assertThat(proxy.requests(RenewAllRequest.class).getLast().getLeasesList()).isEmpty();
+        assertThat(proxy.requests(RenewAllRequest.class).getLast().getLeasesList())
+                .isEmpty();
     }
 
     @ParameterizedTest

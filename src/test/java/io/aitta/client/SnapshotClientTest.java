@@ -33,7 +33,8 @@ class SnapshotClientTest extends SingleNodeFixture {
         String token;
         ScanPage first;
         try (var client = AittaClient.builder().endpoints(endpoints()).build();
-                var snapshot = client.table("t").withDeadline(Duration.ofSeconds(30)).snapshot()) {
+                var snapshot =
+                        client.table("t").withDeadline(Duration.ofSeconds(30)).snapshot()) {
             first = snapshot.scanPage(KeyRange.all(), options, ByteString.EMPTY).await();
             token = snapshot.detach();
         }
@@ -42,7 +43,8 @@ class SnapshotClientTest extends SingleNodeFixture {
         try (var snapshot = table.openSnapshot(token);
                 var feed = snapshot.watch(WatchTarget.table())) {
             assertThat(snapshot.token()).isEqualTo(token);
-            var second = snapshot.scanPage(KeyRange.all(), options, first.cursor()).await();
+            var second =
+                    snapshot.scanPage(KeyRange.all(), options, first.cursor()).await();
             assertThat(second.entries()).map(entry -> entry.value().utf8()).containsExactly("2");
             assertThat(feed.take().value().toStringUtf8()).isEqualTo("new");
         }

@@ -36,7 +36,9 @@ class TransactOperationsTest extends SingleNodeFixture {
 
     private void assertRejected(ErrorReason reason, Consumer<TransactionContext> function) {
         assertThatThrownBy(() -> run(function))
-                .isInstanceOfSatisfying(AittaException.Rejected.class, e -> assertThat(e.reason()).isEqualTo(reason));
+                .isInstanceOfSatisfying(
+                        AittaException.Rejected.class,
+                        e -> assertThat(e.reason()).isEqualTo(reason));
         assertThat(attempts).hasValue(1);
     }
 
@@ -64,16 +66,22 @@ class TransactOperationsTest extends SingleNodeFixture {
             Consumer<TransactionContext> read = tx -> tx.get("k");
             assertThat(leaseAfter(lease, read, plain)).contains(lease.id());
             assertThat(leaseAfter(lease, tx -> tx.count(KeyRange.all()), plain)).contains(lease.id());
-            assertThat(leaseAfter(lease, read.andThen(tx -> tx.set("k", "3")), plain)).contains(lease.id());
-            assertThat(leaseAfter(lease, read.andThen(tx -> tx.increment("k", 1)), plain)).contains(lease.id());
+            assertThat(leaseAfter(lease, read.andThen(tx -> tx.set("k", "3")), plain))
+                    .contains(lease.id());
+            assertThat(leaseAfter(lease, read.andThen(tx -> tx.increment("k", 1)), plain))
+                    .contains(lease.id());
 
             assertThat(leaseAfter(lease, read, plain.attachedTo(other))).contains(other.id());
-            assertThat(leaseAfter(lease, read.andThen(tx -> tx.set("k", "3", plain.attachedTo(other))), plain)).contains(other.id());
+            assertThat(leaseAfter(lease, read.andThen(tx -> tx.set("k", "3", plain.attachedTo(other))), plain))
+                    .contains(other.id());
 
             assertThat(leaseAfter(lease, _ -> {}, plain)).isEmpty();
-            assertThat(leaseAfter(lease, read, plain.detached().expiringAfter(HOUR))).isEmpty();
-            assertThat(leaseAfter(lease, read.andThen(tx -> tx.delete("k")), plain.keepingLease())).isEmpty();
-            assertThat(leaseAfter(lease, read.andThen(tx -> tx.deleteRange(KeyRange.ofPrefix("k"))), plain)).isEmpty();
+            assertThat(leaseAfter(lease, read, plain.detached().expiringAfter(HOUR)))
+                    .isEmpty();
+            assertThat(leaseAfter(lease, read.andThen(tx -> tx.delete("k")), plain.keepingLease()))
+                    .isEmpty();
+            assertThat(leaseAfter(lease, read.andThen(tx -> tx.deleteRange(KeyRange.ofPrefix("k"))), plain))
+                    .isEmpty();
         }
     }
 
@@ -134,7 +142,8 @@ class TransactOperationsTest extends SingleNodeFixture {
 
     @Test
     void readsSeeIncrementsAsTheCommitAppliesThem() {
-        table.multiSet(Map.of("a", "010", "b", "10", "c", "10", "d", "10", "e", "10")).await();
+        table.multiSet(Map.of("a", "010", "b", "10", "c", "10", "d", "10", "e", "10"))
+                .await();
         var expected = List.of("a=11", "b=6", "c=7", "d=1", "f=-1");
         run(tx -> {
             List.of("a", "b", "c", "d", "e").forEach(key -> tx.increment(key, 1));
@@ -146,9 +155,15 @@ class TransactOperationsTest extends SingleNodeFixture {
             tx.delete("e");
             tx.increment("f", -1);
             assertThat(tx.get("a").orElseThrow().utf8()).isEqualTo("11");
-            assertThat(tx.scan(KeyRange.all(), ScanOptions.DEFAULT)).toIterable().map(TransactOperationsTest::describe).isEqualTo(expected);
+            assertThat(tx.scan(KeyRange.all(), ScanOptions.DEFAULT))
+                    .toIterable()
+                    .map(TransactOperationsTest::describe)
+                    .isEqualTo(expected);
         });
-        assertThat(table.scan(KeyRange.all(), ScanOptions.DEFAULT.ordered())).toIterable().map(TransactOperationsTest::describe).isEqualTo(expected);
+        assertThat(table.scan(KeyRange.all(), ScanOptions.DEFAULT.ordered()))
+                .toIterable()
+                .map(TransactOperationsTest::describe)
+                .isEqualTo(expected);
     }
 
     private static String describe(ScanEntry entry) {

@@ -26,7 +26,9 @@ final class ProcessName {
         // The JDK also resolves the name, which can take seconds.
         Path ofLinux = Path.of("/proc/sys/kernel/hostname");
         try {
-            return Files.isReadable(ofLinux) ? Files.readString(ofLinux) : InetAddress.getLocalHost().getHostName();
+            return Files.isReadable(ofLinux)
+                    ? Files.readString(ofLinux)
+                    : InetAddress.getLocalHost().getHostName();
         } catch (IOException e) {
             return "unknown";
         }

@@ -46,10 +46,11 @@ public record Call(
     /** The caller of a request whose port has no tokens, or has checked the permission and filters the response itself. */
     public static final Principal UNRESTRICTED = Authorizer.OPEN.caller(null);
 
+    /** The header, or gRPC metadata, in which a client names its process: see {@link Owner}. */
+    public static final String PROCESS_HEADER = "aitta-process";
+
     private static final Principal NOBODY = Principal.of(User.getDefaultInstance());
     private static final int MAX_TIMEOUT_DIGITS = 8;
-
-    private static final int MAX_PROCESS_CHARS = 128;
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */
     public Call(long deadlineNanos, RequestContext context) {
@@ -100,9 +101,8 @@ public record Call(
                 timeout = Math.min(nanos(header.value()), settings.maxDeadline().toNanos());
             } else if (name.equals("aitta-cluster-version")) {
                 clientVersion = Objects.requireNonNullElse(Ints.tryParse(header.value()), 0);
-            } else if (name.equals("aitta-process")) {
-                context.setProcess(header.value()
-                        .substring(0, Math.min(MAX_PROCESS_CHARS, header.value().length())));
+            } else if (name.equals(PROCESS_HEADER)) {
+                context.setProcess(header.value());
             } else if (name.equals("grpc-encoding") && !header.value().equals("identity")) {
                 throw ApiException.of(
                         ErrorReason.COMPRESSION_UNSUPPORTED,

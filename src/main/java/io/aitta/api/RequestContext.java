@@ -42,6 +42,7 @@ public final class RequestContext {
             String.format(Locale.ROOT, "%08x", ThreadLocalRandom.current().nextInt());
 
     private static final AtomicLong LAST_ID = new AtomicLong();
+    private static final int MAX_PROCESS_CHARS = 128;
 
     /** The metrics of the request's method or command; null if the request is not counted. */
     private final RequestMetrics.@Nullable Operation operation;
@@ -193,16 +194,16 @@ public final class RequestContext {
         clientName = name;
     }
 
-    /** @param name of the caller's token */
     /** How the client names its process: see {@code aitta.v1.Owner}. */
     public void setProcess(String name) {
-        process = name;
+        process = name.substring(0, Math.min(MAX_PROCESS_CHARS, name.length()));
     }
 
     public String process() {
         return process;
     }
 
+    /** @param name of the caller's token */
     public void setUser(String name) {
         user = name;
     }

@@ -5,17 +5,20 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.MemoryBudget;
 import io.aitta.api.TopologySource;
+import io.aitta.api.leases.Expirations;
 import io.aitta.common.ApiEnums;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.counts.Counts;
+import io.aitta.kv.leases.LeaseTimers;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.platform.health.Fault;
@@ -117,6 +120,38 @@ final class NodeMeters {
                 "States that replicas keep for open snapshots of their tables",
                 reads,
                 BulkReads::pinnedStates);
+    }
+
+    /** Only a primary counts the leases and locks of its partition, so the sum of all nodes is that of the cluster. */
+    void ofHolders(PartitionAccess partitions, Expirations expirations) {
+        timers(partitions, "aitta.leases", "Leases at this node's primaries", LeaseTimers.Counts::leases);
+        timers(partitions, "aitta.locks.held", "Locks that are held at this node's primaries", LeaseTimers.Counts::locks);
+        timers(
+                partitions,
+                "aitta.locks.waiters",
+                "Claims that wait for a lock at this node's primaries",
+                LeaseTimers.Counts::waiters);
+        lostHolders(expirations, "lease", Expirations::lostLeases);
+        lostHolders(expirations, "lock", Expirations::lostLocks);
+    }
+
+    private void timers(
+            PartitionAccess partitions, String name, String description, ToDoubleFunction<LeaseTimers.Counts> which) {
+        gauge(
+                name,
+                description,
+                partitions,
+                all -> all.localLeases().values().stream()
+                        .map(LeaseTimers::counts)
+                        .mapToDouble(which)
+                        .sum());
+    }
+
+    private void lostHolders(Expirations expirations, String kind, ToDoubleFunction<Expirations> count) {
+        FunctionCounter.builder("aitta.holders.lost", expirations, count)
+                .description("Leases and locks that have run out at this node's primaries, because their holders did not renew them")
+                .tag("kind", kind)
+                .register(registry);
     }
 
     /** {@link io.aitta.platform.security.Security#certificates} is asked on each scrape, so the metrics follow reloads. */

@@ -128,6 +128,7 @@ record Reporting(
         meters.ofSecurityFiles(base::filesReport);
         meters.ofReplicas(replicas, resources.elections());
         meters.ofScans(data.bulkReads());
+        meters.ofHolders(data.router(), frontend.servers().grpc().expirations());
         meters.ofLanes(resources.counters());
         meters.ofRetention(disk.retention());
         new SearchMeters(metrics.registry(), replicas).register();

@@ -233,7 +233,7 @@ public final class GrpcServer {
         Rpc rpc = requireNonNull(rpcs.get(method));
         Message typed = rpc.toGenerated(request);
         authorizer.takeQuota(call.context().user(), rpc.permission, typed);
-        if (!method.getFile().equals(KvProto.getDescriptor())) {
+        if (!isForData(method)) {
             return rpc.callUnary(typed, call);
         }
         // A local read blocks its thread on RocksDB. The caller's threads must stay free for health checks.
@@ -244,6 +244,11 @@ public final class GrpcServer {
                             return rpc.callUnary(message, call);
                         },
                         dispatcher);
+    }
+
+    /** Whether a method belongs to {@code Kv} or {@code Locking}, which read and write tables. */
+    public static boolean isForData(MethodDescriptor method) {
+        return method.getFile().equals(KvProto.getDescriptor()) || method.getFile().equals(LockProto.getDescriptor());
     }
 
     public ConnectionGate gate() {

@@ -9,11 +9,13 @@ import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
 import io.aitta.api.ProtoOptions;
+import io.aitta.api.grpc.GrpcServer;
 import io.aitta.api.grpc.RpcPermission;
 import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
+import io.aitta.proto.v1.LockProto;
 import io.aitta.proto.v1.OptionsProto;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,9 +76,9 @@ public record ApiRoute(
         }
     }
 
-    /** All routes of a node: the methods of the services {@code Kv}, {@code Admin} and {@code Http}. */
+    /** All routes of a node: the methods of the services {@code Kv}, {@code Locking}, {@code Admin} and {@code Http}. */
     public static List<ApiRoute> all(Calls calls) {
-        return Stream.of(KvProto.getDescriptor(), AdminProto.getDescriptor(), HttpProto.getDescriptor())
+        return Stream.of(KvProto.getDescriptor(), LockProto.getDescriptor(), AdminProto.getDescriptor(), HttpProto.getDescriptor())
                 .flatMap(file -> of(file.getServices().get(0), calls).stream())
                 .toList();
     }
@@ -150,13 +152,14 @@ public record ApiRoute(
         return calls.call(rpc, narrowed, call);
     }
 
-    /** Whether the route belongs to the {@code Kv} service, and not to administration. */
+    /** Whether the route is for keys, leases or locks. Ending those of another user is administration. */
     boolean isForData() {
         return isForData(rpc);
     }
 
     private static boolean isForData(MethodDescriptor rpc) {
-        return rpc.getFile().equals(KvProto.getDescriptor());
+        return GrpcServer.isForData(rpc)
+                && ProtoOptions.get(rpc, OptionsProto.access).getRole() != Access.Role.ROLE_ADMIN;
     }
 
     /** Whether the route reads or writes one key. The key is the rest of the path, slashes included. */

@@ -249,7 +249,7 @@ final class ApiServer {
         RequestContext context = context(found, request);
         var codec = codec(found, request);
         int maxBytes = codec.maxBodyBytes();
-        admission.enter(0);
+        var ticket = found.route.permission().keepsHolders() ? admission.holderRequest() : admission.request();
         // An upload gets a memory account of its own. If the budget evicts it, the connection survives and the client
         // gets status 429, which tells it that nothing was written.
         var upload = admission.memory().open("the HTTP upload from " + AuditLog.from(request), 0);
@@ -276,7 +276,7 @@ final class ApiServer {
                     }
                 })
                 .handle((response, failure) -> {
-                    admission.leave();
+                    ticket.close();
                     if (failure != null) {
                         upload.close();
                         ApiException error = toApiException(failure);
@@ -315,6 +315,7 @@ final class ApiServer {
         var context = new RequestContext(operations.get(found.route.name()), RequestIds.of(request), System.nanoTime());
         context.setTable(found.variable("table").toStringUtf8());
         context.setClient(AuditLog.from(request), "");
+        request.getHeader(Call.PROCESS_HEADER).ifPresent(header -> context.setProcess(header.value()));
         request.getAttribute(AdminRoutes.VERDICT)
                 .map(HttpGuard.Verdict::who)
                 .filter(user -> !user.equals(HttpGuard.UNKNOWN_CALLER))

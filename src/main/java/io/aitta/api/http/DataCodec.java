@@ -6,7 +6,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** Translates one HTTP request into a call of the {@code Kv} service, and the result back. */
+/** Translates one HTTP request into a call of the service {@code Kv} or {@code Locking}, and the result back. */
 interface DataCodec {
     /** The maximum size of the request's body. */
     int maxBodyBytes();

@@ -10,7 +10,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.japi.Pair;
 
 /**
- * Carries a call of the {@code Kv} service, such as a transaction, as the JSON of its messages.
+ * Carries a call of the service {@code Kv} or {@code Locking}, such as a transaction, as the JSON of its messages.
  *
  * @param variables the values of the path's variables, in order
  * @param query the decoded query parameters

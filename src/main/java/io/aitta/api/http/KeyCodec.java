@@ -41,6 +41,7 @@ import org.apache.pekko.japi.Pair;
  */
 final class KeyCodec implements DataCodec {
     static final String TTL_HEADER = "Aitta-TTL-Millis";
+    static final String LEASE_HEADER = "Aitta-Lease";
 
     /**
      * An optional parameter of a request for a key.
@@ -58,6 +59,8 @@ final class KeyCodec implements DataCodec {
             "query", "snapshot", "a snapshot in base64, as POST /tables/{table}/snapshots has returned it");
     private static final Parameter LEASE =
             new Parameter("query", "lease", "the id of a lease, as POST /tables/{table}/leases has returned it");
+    private static final Parameter KEEP_LEASE =
+            new Parameter("query", "keep_lease", "true if the key is to keep the lease that it has, or false");
     static final Parameter IDEMPOTENCY_KEY = new Parameter(
             "header",
             "Idempotency-Key",
@@ -125,7 +128,7 @@ final class KeyCodec implements DataCodec {
     static List<Parameter> parameters(Method method) {
         return switch (method) {
             case GET -> List.of(CONSISTENCY, MAX_STALENESS, SNAPSHOT, IF_MATCH, IF_NONE_MATCH);
-            case PUT -> List.of(TTL, LEASE, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
+            case PUT -> List.of(TTL, LEASE, KEEP_LEASE, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
             default -> List.of(IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY);
         };
     }
@@ -198,6 +201,7 @@ final class KeyCodec implements DataCodec {
             var set = SetRequest.newBuilder().setTable(table).setKey(key).setValue(body);
             value(TTL).map(KeyCodec::ttlMillis).ifPresent(set::setTimeToLiveMillis);
             value(LEASE).map(KeyCodec::lease).ifPresent(set::setLease);
+            value(KEEP_LEASE).map(KeyCodec::keepsLease).ifPresent(set::setKeepLease);
             condition().ifPresent(set::setCondition);
             return set.build();
         }
@@ -268,6 +272,14 @@ final class KeyCodec implements DataCodec {
         return text;
     }
 
+    private static boolean keepsLease(String text) {
+        return switch (text) {
+            case "true" -> true;
+            case "false" -> false;
+            default -> throw invalid(ErrorReason.BAD_LEASE, KEEP_LEASE);
+        };
+    }
+
     /** Accepts both alphabets of base64. A plus sign that was not percent-encoded arrives as a space. */
     private static ByteString snapshot(String text) {
         String standard = text.replace(' ', '+').replace('-', '+').replace('_', '/');
@@ -314,6 +326,9 @@ final class KeyCodec implements DataCodec {
                                 get.getValue().toByteArray());
         if (get.hasRemainingMillis()) {
             response = response.addHeader(RawHeader.create(TTL_HEADER, Long.toString(get.getRemainingMillis())));
+        }
+        if (!get.getLease().isEmpty()) {
+            response = response.addHeader(RawHeader.create(LEASE_HEADER, get.getLease()));
         }
         return withVersion(response, version);
     }

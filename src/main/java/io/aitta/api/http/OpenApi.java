@@ -40,7 +40,7 @@ final class OpenApi {
                 .put(
                         "description",
                         "Reads and writes keys, and administers the cluster and this node. Values are raw bytes, and base64 in JSON. The JSON"
-                                + " messages are those of the gRPC services aitta.v1.Kv and aitta.v1.Admin. 64-bit numbers are strings.");
+                                + " messages are those of the gRPC services aitta.v1.Kv, aitta.v1.Locking and aitta.v1.Admin. 64-bit numbers are strings.");
         var paths = document.putObject("paths");
         for (ApiRoute route : routes) {
             at(paths, ApiServer.PREFIX + route.path())
@@ -122,7 +122,8 @@ final class OpenApi {
         if (method == ApiRoute.Method.GET) {
             var found = versioned(responses, "200", "The value.");
             found.putObject("content").putObject("application/octet-stream");
-            header(found, KeyCodec.TTL_HEADER, "The remaining time to live. Absent if the key never expires.");
+            header(found, KeyCodec.TTL_HEADER, "The remaining time to live. Absent if the key has none.");
+            header(found, KeyCodec.LEASE_HEADER, "The lease with which the key will vanish. Absent if it has none.");
             versioned(responses, "304", "The key matches If-None-Match.");
         } else if (method == ApiRoute.Method.PUT) {
             operation.putObject("requestBody").putObject("content").putObject("application/octet-stream");

@@ -122,6 +122,7 @@ public final class KeyBrowser {
                 .setValueSize(size)
                 .setShortened(size > Math.min(VALUE_BYTES, entry.getValue().size()))
                 .setVersion(entry.getVersion())
+                .setLease(entry.getLease())
                 .setType(ValueTypes.name(entry.getType()))
                 .setFields(isString ? 0 : entry.getFields());
         if (entry.hasRemainingMillis()) {

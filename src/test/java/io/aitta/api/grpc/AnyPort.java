@@ -173,7 +173,7 @@ record AnyPort(ManagedChannel channel, InetSocketAddress httpAddress) {
                                         .preservingProtoFieldNames()
                                         .print(body));
         if (isForKey
-                || !method.getFile().equals(KvProto.getDescriptor())
+                || !GrpcServer.isForData(method)
                 || !reply.reason().equals("OK")) {
             return reply;
         }

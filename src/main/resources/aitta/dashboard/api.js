@@ -68,8 +68,16 @@ export async function ask(path, parameters = {}) {
       address.searchParams.set(key, value);
     }
   }
+  return call(address);
+}
+
+/** Like `ask`, for a read that takes its fields in the body of a POST. */
+export const query = (path, fields) => call(new URL(`aitta/v1/${path}`, document.baseURI), { method: 'POST', body: JSON.stringify(fields) });
+
+async function call(address, post) {
   const used = token;
-  const { response, body } = await get(address, { Accept: 'application/json', ...(used && { Authorization: `Bearer ${used}` }) });
+  const headers = { Accept: 'application/json', ...(post && { 'Content-Type': 'application/json' }), ...(used && { Authorization: `Bearer ${used}` }) };
+  const { response, body } = await send(address, { ...post, headers });
   const json = parsed(body);
   if (response.ok && json !== null) {
     return json;
@@ -79,14 +87,14 @@ export async function ask(path, parameters = {}) {
 
 /** Returns `{problem}`: why the node is not ready, in the words of its probe and its log. It is undefined if the node is ready. */
 export async function askReadiness() {
-  const { body } = await get(new URL('ready', document.baseURI));
+  const { body } = await send(new URL('ready', document.baseURI));
   return { problem: /^not ready: (.*)/s.exec(body.trim())?.[1] };
 }
 
-async function get(address, headers = {}) {
+async function send(address, options = {}) {
   try {
     const response = await fetch(address, {
-      headers,
+      ...options,
       cache: 'no-store',
       credentials: 'same-origin',
       redirect: 'error',

@@ -8,6 +8,7 @@ import { DiskUsage } from './disk.js';
 import { tickExpiries } from './elements.js';
 import { bytes, clock, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
 import { freshnessChip, markFreshness } from './freshness.js';
+import { Holders } from './holders.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
 import { attention, expiringCertificates, figureOf, httpEndpointOf, MANY, membersOf, nameOf, sizeOf } from './model.js';
@@ -30,7 +31,8 @@ const tables = { nodes: nodesTable(chooseNode), tables: tablesTable() };
 const balance = new Balance(chooseNode);
 const topLists = new TopLists();
 const slowLog = new SlowLog();
-const keys = new KeyBrowser();
+const holders = new Holders((failure) => denies(failure) && askForToken('A token is needed to see what clients hold.'));
+const keys = new KeyBrowser((table, lease) => holders.showLease(table, lease));
 const diskUsage = new DiskUsage();
 const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-table'), () => {
   feeds.partitions.refresh();
@@ -224,6 +226,7 @@ function show() {
   showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions, counts());
   text(byId('cluster-version'), topology?.cluster_version ? `cluster version ${topology.cluster_version}, epoch ${topology.epoch}` : '');
   keys.offer(topology?.tables ?? []);
+  holders.offer(topology?.tables ?? []);
   diskUsage.offer(topology?.tables ?? []);
   if (feeds.migrations.data) {
     showMigrations(feeds.migrations.data);

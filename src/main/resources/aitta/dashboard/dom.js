@@ -75,6 +75,12 @@ export function follow(parent, items, keyOf, make, update) {
   rows.set(parent, now);
 }
 
+/** Fills a choice of tables. The first is preselected, so the system tables come last. */
+export function offerTables(select, tables) {
+  const isSystem = (table) => Number(table.name.startsWith('_'));
+  follow(select, [...tables].sort((a, b) => isSystem(a) - isSystem(b)), (table) => table.name, (table) => el('option', { value: table.name }, table.name), () => {});
+}
+
 /**
  * A table that follows a list. A column: `{label, of(item) -> string | Node, number?, wide?}`; on a narrow screen each row is
  * shown as a card, its cells under their labels. With `make(item) -> Node` instead of `of`, a cell is filled only once, so that a

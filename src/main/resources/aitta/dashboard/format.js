@@ -86,3 +86,21 @@ export const visible = (notation) => notation.replace(/[\n\r\t]/g, (character) =
 
 /** The inverse of `visible`, so that a key can be typed as it is shown. */
 export const typed = (line) => line.replace(/\\./g, (escape) => Object.keys(LINE_ESCAPES).find((character) => LINE_ESCAPES[character] === escape) ?? escape);
+
+const escaped = (raw) => Array.from(raw, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
+
+/** A client's text on one line, with escapes for what cannot be seen or would reverse the text. The joiner of emoji stays. */
+export const printable = (line = '') => visible(line).replace(/(?!\u200d)[\p{C}\p{Zl}\p{Zp}]/gu, (character) => escaped(new TextEncoder().encode(character)));
+
+/** A key in base64, as the methods of Kv and Locking return it, in the notation of the key browser. */
+export function keyText(base64) {
+  const latin1 = atob(base64).replaceAll('\\', '\\\\');
+  const decoded = new TextDecoder('utf-8', { ignoreBOM: true }).decode(Uint8Array.from(latin1, (byte) => byte.charCodeAt(0)));
+  return printable(decoded.includes('\ufffd') ? latin1.replace(/[\x80-\xff]/g, (byte) => escaped([byte.charCodeAt(0)])) : decoded);
+}
+
+/** The inverse of `keyText`. */
+export function base64Of(line) {
+  const latin1 = String.fromCharCode(...new TextEncoder().encode(typed(line)));
+  return btoa(latin1.replace(/\\\\|\\x([0-9a-fA-F]{2})/g, (_, hex) => (hex ? String.fromCharCode(parseInt(hex, 16)) : '\\')));
+}

@@ -1,7 +1,7 @@
 // The key browser. It reads from the nearest replicas, and shows what it gets as text only.
 
 import { ask, ApiError, denies, remember, remembered } from './api.js';
-import { byId, el, follow, ListTable, notice, text } from './dom.js';
+import { byId, el, ListTable, notice, offerTables, text } from './dom.js';
 import { ElementPages, expiry } from './elements.js';
 import { bytes, clock, count, number, typed, visible } from './format.js';
 import { facts } from './map.js';
@@ -17,8 +17,18 @@ const shown = (one) => (isString(one) ? [one.value] : (one.elements ?? [])).map(
 const isPartial = (one) => one.fields > (one.elements ?? []).length;
 const length = (one) => `${count(one.fields)} ${Number(one.fields) === 1 ? 'element' : 'elements'}`;
 
+/** A key vanishes with its lease or after its time to live, whichever ends first. */
+function expires(one) {
+  if (!one.lease) {
+    return expiry(one.expiresAt);
+  }
+  return one.expiresAt === undefined ? 'with its lease' : el('span', {}, expiry(one.expiresAt), ', or with its lease');
+}
+
 export class KeyBrowser {
-  constructor() {
+  /** @param showLease is called with a table and the id of a lease */
+  constructor(showLease) {
+    this.showLease = showLease;
     this.table = byId('keys-table');
     this.prefix = byId('keys-prefix');
     this.more = byId('keys-more');
@@ -30,7 +40,7 @@ export class KeyBrowser {
         { label: 'Value', wide: true, of: (one) => el('code', { class: 'cut' }, shown(one) + (one.shortened || isPartial(one) ? '…' : '')) },
         { label: 'Type', of: (one) => one.type },
         { label: 'Size', number: true, of: (one) => (isString(one) ? bytes(one.value_size) : length(one)) },
-        { label: 'Expires', number: true, of: (one) => expiry(one.expiresAt) },
+        { label: 'Expires', number: true, of: expires },
       ],
       { caption: 'Keys', keyOf: (one) => one.key, empty: 'No keys with this prefix.' },
     );
@@ -45,10 +55,9 @@ export class KeyBrowser {
     this.#clear();
   }
 
-  /** The tables that there are to choose from. The first is preselected, so the system tables come last. */
+  /** The tables that there are to choose from. */
   offer(tables) {
-    const isSystem = (table) => Number(table.name.startsWith('_'));
-    follow(this.table, [...tables].sort((a, b) => isSystem(a) - isSystem(b)), (table) => table.name, (table) => el('option', { value: table.name }, table.name), () => {});
+    offerTables(this.table, tables);
     if (this.toRestore && tables.length > 0) {
       const { table, prefix } = Object.fromEntries(this.toRestore);
       this.toRestore = null;
@@ -148,7 +157,8 @@ export class KeyBrowser {
         ['Version', one.version],
         ['Type', one.type],
         ['Size', isString(one) ? `${count(one.value_size)} bytes` : length(one)],
-        ['Expires', expiry(one.expiresAt)],
+        ['Lease', one.lease && el('button', { type: 'button', class: 'key', onclick: () => this.showLease(this.query.table, one.lease) }, one.lease)],
+        ['Expires', expires(one)],
       ]),
       el('h3', {}, isString(one) ? 'Value' : 'Elements'),
       isString(one) ? el('pre', {}, one.value) : new ElementPages(this.query.table, one, (failure) => this.told?.(failure)).element,

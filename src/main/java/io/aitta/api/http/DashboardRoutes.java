@@ -48,6 +48,7 @@ public final class DashboardRoutes {
             "elements.js",
             "format.js",
             "freshness.js",
+            "holders.js",
             "keys.js",
             "map.js",
             "model.js",

@@ -21,8 +21,10 @@ import com.google.protobuf.TextFormat;
 import io.aitta.Await;
 import io.aitta.api.ProtoOptions;
 import io.aitta.api.grpc.AnyPort.Reply;
+import io.aitta.client.AittaClient;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
+import io.aitta.client.SetOptions;
 import io.aitta.platform.security.AuditLog;
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TokenFile;
@@ -31,8 +33,6 @@ import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateUserRequest;
-import io.aitta.proto.v1.GrantLeaseResponse;
-import io.aitta.proto.v1.KeepAliveResponse;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.OptionsProto;
 import io.aitta.proto.v1.ScanResponse;
@@ -48,6 +48,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -90,6 +91,7 @@ class GrantMatrixTest {
 
     private static AnyPort port;
     private static String cart;
+    private static AittaClient cartClient;
     private static String twoPrefixes;
     private static String writer;
     private static Set<String> planted;
@@ -119,6 +121,7 @@ class GrantMatrixTest {
             table.execute("HSET", "cart:BrowseElements", "field", "1").await();
         }
         cart = user("cart", false, "read-write:one/cart:,split/cart:,gone/cart:");
+        cartClient = aitta.newClient(client -> client.token(cart));
         twoPrefixes = user("two", false, "read-write:one/cart:,split/cart:", "read-only:one/view:,split/view:");
         writer = user("writer", false, "read-write:one,split,gone");
         planted = foreignEntries();
@@ -363,44 +366,95 @@ class GrantMatrixTest {
                 .watch(request.build());
     }
 
-    @Test
-    void theQueueOfALockStaysWithinThePrefix() throws Exception {
-        String lock = "table: 'split' key: 'cart:contended' ";
-        var queues = watch(ADMIN, WatchRequest.newBuilder().setTable("split"));
-        queues.next();
+    @ParameterizedTest
+    @ValueSource(strings = {"one", "split"})
+    void aUserWithAPrefixSeesOnlyItsOwnLocks(String table) throws Exception {
+        String of = "table: '" + table + "' ";
+        String foreign = of + "key: 'other:SECRET' claim {id: 'a' lease_millis: 3600000}";
+        send(writer, "Acquire", foreign);
+        send(cart, "Acquire", of + "key: 'cart:lock' claim {id: 'b' lease_millis: 3600000}");
 
-        send(cart, "Acquire", lock + "claim {id: 'holder' lease_millis: 1000}");
-        send(cart, "Acquire", lock + "claim {id: 'waiter' lease_millis: 1000}");
-
-        var keys = new TreeSet<String>();
-        while (keys.size() < 2) {
-            queues.next()
-                    .getEventsList()
-                    .forEach(event -> keys.add(event.getKey().toStringUtf8()));
-        }
-        assertThat(keys).containsExactly("cart:contended", "cart:contended{cart:contended}.lock-queue");
+        assertThat(send(writer, "ListLocks", of)).allMatch(reply -> reply.text().contains("SECRET"));
+        assertThat(send(cart, "ListLocks", of))
+                .hasSize(2)
+                .allSatisfy(reply -> assertThat(reply.text()).contains("cart:lock").doesNotContain("SECRET"));
+        assertThat(send(twoPrefixes, "ListLocks", of))
+                .allSatisfy(reply -> assertThat(reply.text()).contains("one of [cart:, view:]"));
+        send(writer, "Release", foreign);
     }
 
     @Test
     void aLeaseServesOnlyTheUserWhoHasTakenIt() throws Exception {
-        var granted = send(writer, "GrantLease", "table: 'split' lease_millis: 3600000");
-        String id = GrantLeaseResponse.parseFrom(granted.get(0).bytes()).getLease();
+        String id = grantWithKeys("SECRET-leased", "cart:leased");
         String lease = "table: 'split' lease: '" + id + "'";
-        String attach = "table: 'split' then_operations {set {key: '%s' lease: '" + id + "'}}";
-        var table = aitta.client().table("split");
-        assertThat(send(writer, "Transaction", attach.formatted("leased")))
-                .allMatch(reply -> reply.reason().equals("OK"));
 
-        assertThat(send(cart, "Transaction", attach.formatted("cart:leased")))
+        assertThat(send(cart, "Transaction", "table: 'split' then_operations {set {key: 'cart:x' lease: '" + id + "'}}"))
                 .allMatch(reply -> reply.reason().equals("LEASE_NOT_FOUND"));
-        assertThat(KeepAliveResponse.parseFrom(
-                                send(cart, "KeepAlive", lease).get(0).bytes())
-                        .getAlive())
-                .isFalse();
-        send(cart, "RevokeLease", lease);
-        assertThat(table.get("leased").await()).isPresent();
+        for (String method : List.of("KeepAlive", "RevokeLease", "EndLease")) {
+            assertThat(send(cart, method, lease)).allMatch(Reply::isDenied);
+        }
+        assertThat(send(cart, "DescribeLease", lease))
+                .hasSize(2)
+                .allSatisfy(reply -> assertThat(reply.text()).contains("cart:leased").doesNotContain("SECRET"));
+        assertThat(send(writer, "DescribeLease", lease)).allMatch(reply -> reply.text().contains("SECRET"));
+        assertThat(send(writer, "KeepAlive", lease)).allMatch(reply -> reply.reason().equals("OK"));
         send(writer, "RevokeLease", lease);
-        assertThat(table.get("leased").await()).isEmpty();
+    }
+
+    @Test
+    void onlyAnAdministratorEndsALeaseOrALockAndIsAudited() throws Exception {
+        String id = grantWithKeys("leased");
+        String lock = "table: 'split' key: 'cart:ended' ";
+        send(writer, "Acquire", lock + "claim {id: 'a' lease_millis: 3600000}");
+        var requests = Map.of(
+                "EndLease", "table: 'split' lease: '" + id + "'", "EndLock", lock, "ResumeLocks", "table: 'split'");
+        String owner = user("split-admin", false, "admin:split");
+        var log = (Logger) LoggerFactory.getLogger(AuditLog.LOGGER);
+        Level before = log.getLevel();
+        var logged = new ListAppender<ILoggingEvent>();
+        logged.start();
+        log.setLevel(Level.INFO);
+        log.addAppender(logged);
+        try {
+            for (var request : requests.entrySet()) {
+                assertThat(send(writer, request.getKey(), request.getValue())).allMatch(Reply::isDenied);
+                assertThat(send(owner, request.getKey(), request.getValue()))
+                        .allMatch(reply -> reply.reason().equals("OK"));
+                assertThat(logged.list)
+                        .map(ILoggingEvent::getFormattedMessage)
+                        .filteredOn(line -> line.contains("who=split-admin") && line.contains(request.getKey()))
+                        .satisfiesExactly(
+                                line -> assertThat(line).contains("\"grpc ", "split", "done"),
+                                line -> assertThat(line).contains("\"http ", "table: ", "done"));
+            }
+        } finally {
+            log.detachAppender(logged);
+            log.setLevel(before);
+        }
+        assertThat(aitta.client().table("split").exists("cart:ended").await()).isFalse();
+    }
+
+    @Test
+    void theCommandLineRevokesAnotherUsersLeaseOnlyForAnAdministrator(@TempDir Path dir) throws Exception {
+        var shell = new Shell(aitta.endpoint().toString());
+        String id = grantWithKeys("leased");
+        Path token = dir.resolve("token");
+
+        shell.run("-t", "split", "lease", "revoke", id, "--token-file", Files.writeString(token, cart).toString())
+                .fails(3, "(PERMISSION_DENIED)\n");
+        assertThat(aitta.client().table("split").exists("leased").await()).isTrue();
+        shell.run("-t", "split", "lease", "revoke", id, "--token-file", Files.writeString(token, ADMIN).toString())
+                .prints("OK\n");
+    }
+
+    /** Returns a lease of the user "writer" in the table "split". A test that leaves its keys there fails. */
+    private static String grantWithKeys(String... keys) {
+        var table = aitta.newClient(client -> client.token(writer)).table("split");
+        String id = table.grantLease(Duration.ofHours(1)).await();
+        for (String key : keys) {
+            table.set(copyFromUtf8(key), copyFromUtf8("1"), SetOptions.DEFAULT.attachedTo(id)).await();
+        }
+        return id;
     }
 
     @Test
@@ -684,8 +738,8 @@ class GrantMatrixTest {
                 put(message, field, text(field, given.getOrDefault(name, "1")));
             } else if (name.equals("lease_millis") || name.equals("time_to_live_millis")) {
                 put(message, field, 3_600_000L);
-            } else if (name.equals("lease") && type.getName().matches("(KeepAlive|RevokeLease)Request")) {
-                put(message, field, "0".repeat(32));
+            } else if (name.equals("lease") && type.getName().matches("(KeepAlive|RevokeLease|DescribeLease)Request")) {
+                put(message, field, leaseOfCart(given.get("table")));
             } else if (name.equals("exists")) {
                 put(message, field, true);
             } else if (field.getJavaType() == JavaType.MESSAGE
@@ -700,6 +754,13 @@ class GrantMatrixTest {
             put(message, type.findFieldByName("wait_millis"), 0L);
         }
         return message.build();
+    }
+
+    /** Each request gets a new lease, because some end it. */
+    private static String leaseOfCart(String table) {
+        return TABLES.contains(table)
+                ? cartClient.table(table).grantLease(Duration.ofHours(1)).await()
+                : "0".repeat(32);
     }
 
     /** The paths to all bytes and string fields, at any depth. */

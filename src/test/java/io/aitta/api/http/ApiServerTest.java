@@ -18,6 +18,8 @@ import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.Partition;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -61,6 +63,25 @@ class ApiServerTest {
                 drained(DrainNodeRequest.newBuilder().mergeFrom(request).build());
             default -> CompletableFuture.completedFuture(CreateTableResponse.getDefaultInstance());
         };
+    }
+
+    @Test
+    void anOverloadedNodeRejectsNewLeasesAndKeepsTheOldOnes() {
+        var services = server.services(
+                new LoopbackGuard("127.0.0.1"),
+                ApiRoute.all((method, request, call) -> CompletableFuture.completedFuture(request)));
+        for (int i = 0; i < services.admission().limits().inFlightRequests(); i++) {
+            services.admission().enter(0);
+        }
+        var overloaded = server.open(0, services);
+        var http = new KeyClient(overloaded.address(), "default");
+
+        http.post("leases", "").assertError(429, "OVERLOADED");
+        for (String path : List.of("leases/1/keep-alive", "leases/1/revoke", "leases/1/end", "locks/end")) {
+            http.post(path, "").assertStatus(200);
+        }
+        assertThat(services.admission().requests()).isEqualTo(services.admission().limits().inFlightRequests());
+        overloaded.close(Duration.ZERO).toCompletableFuture().join();
     }
 
     private static CompletableFuture<ChangeResponse> drained(DrainNodeRequest request) {

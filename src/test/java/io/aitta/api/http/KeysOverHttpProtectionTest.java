@@ -158,6 +158,7 @@ class KeysOverHttpProtectionTest {
     @Test
     void requestsUseUpTheQuotaOfTheirTable() {
         var metered = createTable("metered");
+        String lease = "leases/" + metered.post("leases", "{'lease_millis':600000}", AUTH, bearer(ADMIN)).at("/lease");
         metered.put("k", LARGE, AUTH, bearer(ADMIN)).assertStatus(204);
 
         var rejected = metered.get("k", AUTH, bearer(ADMIN)).assertError(429, "QUOTA_EXCEEDED");
@@ -165,6 +166,11 @@ class KeysOverHttpProtectionTest {
         assertThat(Long.parseLong(rejected.header("Retry-After"))).isGreaterThan(1_000);
         metered.transaction(READ_K, AUTH, bearer(ADMIN)).assertError(429, "QUOTA_EXCEEDED");
         orders.get("k", AUTH, bearer(ADMIN)).assertStatus(200);
+        metered.post("locks/list", "", AUTH, bearer(ADMIN)).assertError(429, "QUOTA_EXCEEDED");
+        // The quota costs no holder its lease.
+        for (String action : List.of("/keep-alive", "/revoke", "/end")) {
+            metered.post(lease + action, "", AUTH, bearer(ADMIN)).assertStatus(200);
+        }
     }
 
     /** The keys a (YQ==) and b (Yg==) are in different partitions. */

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaTable;
 import io.aitta.testkit.AittaExtension;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -128,6 +129,42 @@ class KeysOverHttpTest {
         http.put("leased?lease=", "v").assertError(400, "BAD_LEASE");
         http.get("leased").assertError(404, "KEY_NOT_FOUND");
         http.post("leases", "{'lease_millis':600000}", "Idempotency-Key", "k").assertError(400, "BAD_REQUEST_ID");
+    }
+
+    @Test
+    void aKeyShowsItsLeaseAndAWriteCanKeepIt() {
+        String lease = http.post("leases", "{'lease_millis':600000,'holder':'web'}", "Aitta-Process", "7@host")
+                .at("/lease");
+        http.put("kept?lease=" + lease, "1").assertStatus(204);
+        http.put("kept?keep_lease=true", "2").assertStatus(204);
+        assertThat(http.get("kept").header("Aitta-Lease")).isEqualTo(lease);
+
+        var described = http.post("leases/" + lease + "/describe", "");
+        assertThat(described.at("/keys/0")).isEqualTo("a2VwdA==");
+        assertThat(described.at("/lease/holder")).isEqualTo("web");
+        assertThat(described.at("/lease/owner/process")).isEqualTo("7@host");
+        assertThat(described.at("/lease/owner/address")).startsWith("127.0.0.1:");
+        assertThat(http.post("leases/list", "").text()).contains(lease);
+
+        http.put("kept?keep_lease=yes", "3").assertError(400, "BAD_LEASE");
+        http.put("kept?keep_lease=true&lease=" + lease, "3").assertStatus(400);
+        http.put("kept?keep_lease=false", "3").assertStatus(204);
+        assertThat(http.get("kept").header("Aitta-Lease")).isNull();
+        http.post("leases/" + lease + "/end", "").assertStatus(200);
+        http.post("leases/" + lease + "/describe", "").assertError(404, "LEASE_NOT_FOUND");
+        http.delete("kept").assertStatus(204);
+    }
+
+    @Test
+    @SuppressWarnings("try") // The lock only has to be held.
+    void aLockCanBeListedDescribedAndEnded() throws InterruptedException {
+        try (var held = table.mutex("job").withHolder("worker").withLease(Duration.ofHours(1)).acquire()) {
+            assertThat(http.post("locks/list", "").at("/locks/0/key")).isEqualTo("am9i");
+            assertThat(http.post("locks/describe", "{'key':'am9i'}").at("/lock/holder/claim/holder"))
+                    .isEqualTo("worker");
+            assertThat(http.post("locks/end", "{'key':'am9i'}").at("/ended")).isEqualTo("true");
+            assertThat(http.post("locks/list", "").at("/locks/0/is_ending")).isEqualTo("true");
+        }
     }
 
     @Test

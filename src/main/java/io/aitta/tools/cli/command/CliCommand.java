@@ -9,6 +9,8 @@ import io.aitta.client.AittaTable;
 import io.aitta.client.Endpoint;
 import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.LockingGrpc;
 import io.aitta.tools.cli.text.Json;
 import io.aitta.tools.cli.text.ProgressDisplay;
 import io.aitta.tools.cli.text.Text;
@@ -63,6 +65,18 @@ public abstract class CliCommand implements Callable<Integer> {
 
     public final AdminGrpc.AdminBlockingStub admin() {
         return Clients.admin(client(), settings().timeout());
+    }
+
+    /** For the methods that {@link AittaTable} lacks. As with {@link #admin}, the timeout counts from now. */
+    public final KvGrpc.KvBlockingStub kv() {
+        var admin = admin();
+        return KvGrpc.newBlockingStub(admin.getChannel()).withDeadline(admin.getCallOptions().getDeadline());
+    }
+
+    /** Like {@link #kv}. */
+    public final LockingGrpc.LockingBlockingStub locking() {
+        var admin = admin();
+        return LockingGrpc.newBlockingStub(admin.getChannel()).withDeadline(admin.getCallOptions().getDeadline());
     }
 
     /** Returns the --timeout of this command line; empty if it has none. */

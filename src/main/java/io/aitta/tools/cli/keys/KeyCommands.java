@@ -44,7 +44,8 @@ public final class KeyCommands {
             TtlCommand.class,
             RedisCliCommand.class,
             LeaseCommand.class,
-            LockCommand.class);
+            LockCommand.class,
+            LocksCommand.class);
 
     public static final List<Class<?>> BATCHES_AND_RANGES = List.of(
             BatchCommands.MgetCommand.class,

@@ -1,0 +1,233 @@
+// What clients hold in a table: locks, leases, snapshots and watches. A listing reads all partitions, so this panel never polls.
+
+import { ApiError, query } from './api.js';
+import { attribute, byId, el, ListTable, notice, offerTables, text } from './dom.js';
+import { base64Of, clock, count, keyText, millis, number, printable, span } from './format.js';
+import { facts } from './map.js';
+
+const PAGE = 100;
+/** The command line lists all. */
+const MAX_ROWS = 1000;
+
+const since = (at) => (number(at) === 0 ? '–' : new Date(number(at)).toLocaleString('en-GB'));
+const ends = (remaining) => (number(remaining) === 0 ? 'now' : `in ${span(remaining)}`);
+const ownerOf = (owner = {}) => [owner.user, owner.address, owner.process].filter(Boolean).map(printable).join(', ');
+
+/** A holder without a name is known by its user, host and process. */
+function holderOf(name, owner) {
+  const who = ownerOf(owner);
+  return name && who ? `${printable(name)} (${who})` : printable(name) || who || 'unknown';
+}
+
+const claimant = ({ claim, owner }) => holderOf(claim.holder, owner);
+const watched = (one) => (one.key !== undefined ? keyText(one.key) : one.prefix ? `${keyText(one.prefix)}…` : 'all keys');
+const lag = (one) => (one.starting ? 'starting' : `${millis(one.lag_millis)}, ${count(one.lag_entries)} entries`);
+const OWNER = { label: 'Owner', wide: true, of: (one) => ownerOf(one.owner) || 'unknown' };
+const SINCE = { label: 'Since', of: (one) => since(one.since_millis) };
+const ENDS = { label: 'Ends', number: true, of: (one) => ends(one.remaining_millis) };
+
+/** Why locks are not granted, and which nodes a listing lacks; empty if there is nothing to say. */
+function caveats({ paused_millis, silent_nodes = [] }) {
+  const paused = `Locks that a drop, a restore or a forced recovery has destroyed are paused for up to ${span(paused_millis)} from that event.`;
+  return [number(paused_millis) > 0 && paused, silent_nodes.length > 0 && `The list may be incomplete: no response from ${silent_nodes.join(', ')}.`].filter(Boolean).join(' ');
+}
+
+/** Each kind has the name of its path, and of the list in its response. `opener(label, path, request)` makes a button for the details. */
+const columns = (opener) => ({
+  locks: [
+    { label: 'Lock', head: true, wide: true, make: (one) => opener(keyText(one.key), 'locks/describe', { key: one.key }) },
+    { label: 'Holder', wide: true, of: (one) => claimant(one.holder) + (one.is_ending ? ', ending' : '') },
+    { label: 'Since', of: (one) => since(one.holder.since_millis) },
+    ENDS,
+    { label: 'Waiters', number: true, of: (one) => count(one.waiters) },
+  ],
+  leases: [
+    { label: 'Lease', head: true, wide: true, make: (one) => opener(one.lease, `leases/${one.lease}/describe`) },
+    { label: 'Holder', wide: true, of: (one) => holderOf(one.holder, one.owner) },
+    SINCE,
+    ENDS,
+    { label: 'Keys, at most', number: true, of: (one) => count(one.max_keys) },
+  ],
+  snapshots: [{ label: 'Snapshot', head: true, wide: true, of: (one) => one.id + (one.for_watch ? ' (for a watch)' : '') }, OWNER, SINCE, ENDS],
+  watches: [
+    { label: 'Keys', head: true, wide: true, of: (one) => el('code', {}, watched(one)) },
+    OWNER,
+    { label: 'Node', of: (one) => one.node },
+    SINCE,
+    { label: 'Lag', number: true, of: lag },
+  ],
+});
+
+function lockDetails({ lock }) {
+  if (!lock) {
+    return [el('p', {}, 'Nobody holds this lock now.')];
+  }
+  const { holder } = lock;
+  return [
+    el('h3', {}, 'Lock'),
+    el('pre', {}, keyText(lock.key)),
+    facts([
+      ['Holder', claimant(holder)],
+      ['Claim', printable(holder.claim.id)],
+      ['Token', lock.token],
+      ['Since', since(holder.since_millis)],
+      ['Ends', `${ends(lock.remaining_millis)}${lock.is_ending ? '; it can no longer be renewed' : ', unless it is renewed'}`],
+    ]),
+    el('h3', {}, `Waiters: ${count(lock.waiters)}`),
+  ];
+}
+
+const leaseDetails = ({ lease }) => [
+  el('h3', {}, 'Lease'),
+  el('pre', {}, lease.lease),
+  facts([
+    ['Holder', holderOf(lease.holder, lease.owner)],
+    ['Duration', span(lease.lease_millis)],
+    ['Since', since(lease.since_millis)],
+    ['Ends', ends(lease.remaining_millis) + (number(lease.remaining_millis) > 0 ? ', unless it is renewed' : '')],
+  ]),
+  el('h3', {}, 'Keys'),
+];
+
+/** The pages of one listing. After `drop`, it shows nothing more. */
+class Pages {
+  /** @param show is called with each page, and returns how many rows are shown now; @param fail is called with a failure */
+  constructor(path, request, show, fail) {
+    Object.assign(this, { path, request, show, fail, cursor: '' });
+    this.more = el('button', { type: 'button', class: 'more', hidden: true, onclick: () => this.next() }, 'More');
+    this.full = el('p', { class: 'quiet', hidden: true }, `Only the first ${count(MAX_ROWS)} are shown; the command line lists all.`);
+    this.element = el('div', {}, this.more, this.full);
+    this.next();
+  }
+
+  drop() {
+    this.isDropped = true;
+    this.element.remove();
+  }
+
+  async next() {
+    if (this.isReading) {
+      return;
+    }
+    this.isReading = true;
+    try {
+      const page = await query(this.path, { ...this.request, limit: PAGE, cursor: this.cursor });
+      if (!this.isDropped) {
+        const isFull = this.show(page) >= MAX_ROWS;
+        this.cursor = page.cursor;
+        this.more.hidden = !page.cursor || isFull;
+        this.full.hidden = !page.cursor || !isFull;
+      }
+    } catch (failure) {
+      if (!(failure instanceof ApiError)) {
+        throw failure;
+      }
+      if (!this.isDropped) {
+        this.fail(failure);
+      }
+    } finally {
+      this.isReading = false;
+    }
+  }
+}
+
+export class Holders {
+  /** @param told is called with a failure */
+  constructor(told) {
+    this.told = told;
+    this.table = byId('holders-table');
+    this.kind = byId('holders-kind');
+    this.prefix = byId('holders-prefix');
+    this.detail = byId('holders-detail');
+    byId('holders-form').addEventListener('submit', (event) => {
+      event.preventDefault();
+      this.#list();
+    });
+    [this.table, this.kind].forEach((choice) => choice.addEventListener('change', () => this.#clear()));
+    this.#clear();
+  }
+
+  offer(tables) {
+    offerTables(this.table, tables);
+  }
+
+  /** Shows the lease of a key. It lists no leases, which needs a grant for the whole table. */
+  showLease(table, lease) {
+    this.table.value = table;
+    this.kind.value = 'leases';
+    this.#clear();
+    this.#describe(`leases/${lease}/describe`);
+    this.detail.focus();
+  }
+
+  #path(rest) {
+    return `tables/${encodeURIComponent(this.table.value)}/${rest}`;
+  }
+
+  #clear() {
+    this.listing?.drop();
+    this.description?.drop();
+    byId('holders-rows').replaceChildren();
+    this.detail.hidden = true;
+    attribute(this.prefix, 'disabled', this.kind.value !== 'locks');
+    notice('holders', '', null);
+    text(byId('holders-summary'), 'read on request');
+  }
+
+  #list() {
+    this.#clear();
+    const kind = this.kind.value;
+    const table = el('table', { id: 'holders-list' });
+    byId('holders-rows').append(el('div', { class: 'scroller' }, table));
+    const opener = (label, ...what) => el('button', { type: 'button', class: 'key', onclick: () => this.#describe(...what) }, label);
+    const list = new ListTable(table, columns(opener)[kind], { caption: `The table's ${kind}`, keyOf: (one) => one, empty: `No ${kind}.` });
+    const rows = [];
+    const show = (page) => {
+      rows.push(...page[kind]);
+      list.show(rows);
+      list.empty.hidden ||= Boolean(page.cursor);
+      notice('holders', 'quiet', caveats(page));
+      text(byId('holders-summary'), `${this.table.value}, as of ${clock(Date.now())}`);
+      return rows.length;
+    };
+    const fail = (failure) => {
+      notice('holders', 'bad', failure.message);
+      text(byId('holders-summary'), 'the listing has failed');
+      this.told(failure);
+    };
+    text(byId('holders-summary'), 'reading…');
+    this.listing = new Pages(this.#path(`${kind}/list`), kind === 'locks' ? { prefix: base64Of(this.prefix.value) } : {}, show, fail);
+    byId('holders-rows').append(this.listing.element);
+  }
+
+  /** Shows a lock with its waiters, or a lease with its keys. */
+  #describe(path, request = {}) {
+    this.description?.drop();
+    const head = el('div', {}, el('p', { class: 'quiet' }, 'reading…'));
+    const items = el('ol');
+    const problem = el('p', { class: 'notice', 'data-kind': 'bad', hidden: true });
+    const show = (page) => {
+      problem.hidden = true;
+      head.replaceChildren(...(page.lease ? leaseDetails(page) : lockDetails(page)), el('p', { class: 'quiet' }, caveats(page)));
+      const lines = page.keys?.map((key) => el('code', {}, keyText(key))) ?? page.waiters.map((one) => `${claimant(one)}, since ${since(one.since_millis)}`);
+      items.append(...lines.map((line) => el('li', {}, line)));
+      if (page.lease && !page.cursor && items.children.length === 0) {
+        head.append(el('p', { class: 'quiet' }, 'It has no keys that you may read.'));
+      }
+      return items.children.length;
+    };
+    const fail = (failure) => {
+      if (items.children.length === 0) {
+        head.replaceChildren();
+      }
+      problem.hidden = false;
+      text(problem, failure.message);
+      this.told(failure);
+    };
+    this.description = new Pages(this.#path(path), request, show, fail);
+    this.detail.replaceChildren(head, items, problem, this.description.element);
+    this.detail.hidden = false;
+    // On a narrow screen, the details are below the list.
+    this.detail.scrollIntoView({ block: 'nearest', behavior: 'instant' });
+  }
+}

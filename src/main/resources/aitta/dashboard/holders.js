@@ -1,6 +1,6 @@
 // What clients hold in a table: locks, leases, snapshots and watches. A listing reads all partitions, so this panel never polls.
 
-import { ApiError, query } from './api.js';
+import { ApiError, ask, query } from './api.js';
 import { attribute, byId, el, ListTable, notice, offerTables, text } from './dom.js';
 import { base64Of, clock, count, keyText, millis, number, printable, span } from './format.js';
 import { facts } from './map.js';
@@ -21,8 +21,8 @@ function holderOf(name, owner) {
 
 const claimant = ({ claim, owner }) => holderOf(claim.holder, owner);
 const watched = (one) => (one.key !== undefined ? keyText(one.key) : one.prefix ? `${keyText(one.prefix)}…` : 'all keys');
-const lag = (one) => (one.starting ? 'starting' : `${millis(one.lag_millis)}, ${count(one.lag_entries)} entries`);
-const OWNER = { label: 'Owner', wide: true, of: (one) => ownerOf(one.owner) || 'unknown' };
+const known = (value, format) => (value === undefined ? 'unknown' : format(value));
+const OWNER = { label: 'Owner', wide: true, of: (one) => ownerOf(one.owner) || '–' };
 const SINCE = { label: 'Since', of: (one) => since(one.since_millis) };
 const ENDS = { label: 'Ends', number: true, of: (one) => ends(one.remaining_millis) };
 
@@ -32,7 +32,7 @@ function caveats({ paused_millis, silent_nodes = [] }) {
   return [number(paused_millis) > 0 && paused, silent_nodes.length > 0 && `The list may be incomplete: no response from ${silent_nodes.join(', ')}.`].filter(Boolean).join(' ');
 }
 
-/** Each kind has the name of its path, and of the list in its response. `opener(label, path, request)` makes a button for the details. */
+/** The name of a kind is also that of its path, and of the list in its response. `opener(label, path, request)` makes a button for the details. */
 const columns = (opener) => ({
   locks: [
     { label: 'Lock', head: true, wide: true, make: (one) => opener(keyText(one.key), 'locks/describe', { key: one.key }) },
@@ -54,7 +54,8 @@ const columns = (opener) => ({
     OWNER,
     { label: 'Node', of: (one) => one.node },
     SINCE,
-    { label: 'Lag', number: true, of: lag },
+    { label: 'Lag entries', number: true, of: (one) => (one.starting ? 'starting' : known(one.lag_entries, count)) },
+    { label: 'Lag', number: true, of: (one) => known(one.lag_millis, millis) },
   ],
 });
 
@@ -91,9 +92,13 @@ const leaseDetails = ({ lease }) => [
 
 /** The pages of one listing. After `drop`, it shows nothing more. */
 class Pages {
-  /** @param show is called with each page, and returns how many rows are shown now; @param fail is called with a failure */
-  constructor(path, request, show, fail) {
-    Object.assign(this, { path, request, show, fail, cursor: '' });
+  /**
+   * @param read is called with `{limit, cursor}`, and returns the promise of that page
+   * @param show is called with each page, and returns how many rows are shown now
+   * @param fail is called with a failure
+   */
+  constructor(read, show, fail) {
+    Object.assign(this, { read, show, fail, cursor: '' });
     this.more = el('button', { type: 'button', class: 'more', hidden: true, onclick: () => this.next() }, 'More');
     this.full = el('p', { class: 'quiet', hidden: true }, `Only the first ${count(MAX_ROWS)} are shown; the command line lists all.`);
     this.element = el('div', {}, this.more, this.full);
@@ -111,7 +116,7 @@ class Pages {
     }
     this.isReading = true;
     try {
-      const page = await query(this.path, { ...this.request, limit: PAGE, cursor: this.cursor });
+      const page = await this.read({ limit: PAGE, cursor: this.cursor });
       if (!this.isDropped) {
         const isFull = this.show(page) >= MAX_ROWS;
         this.cursor = page.cursor;
@@ -196,7 +201,10 @@ export class Holders {
       this.told(failure);
     };
     text(byId('holders-summary'), 'reading…');
-    this.listing = new Pages(this.#path(`${kind}/list`), kind === 'locks' ? { prefix: base64Of(this.prefix.value) } : {}, show, fail);
+    const path = this.#path(kind);
+    const filter = kind === 'locks' ? { prefix: base64Of(this.prefix.value) } : {};
+    const read = (page) => (kind === 'locks' || kind === 'leases' ? query(`${path}/list`, { ...filter, ...page }) : ask(path, page));
+    this.listing = new Pages(read, show, fail);
     byId('holders-rows').append(this.listing.element);
   }
 
@@ -224,7 +232,7 @@ export class Holders {
       text(problem, failure.message);
       this.told(failure);
     };
-    this.description = new Pages(this.#path(path), request, show, fail);
+    this.description = new Pages((page) => query(this.#path(path), { ...request, ...page }), show, fail);
     this.detail.replaceChildren(head, items, problem, this.description.element);
     this.detail.hidden = false;
     // On a narrow screen, the details are below the list.

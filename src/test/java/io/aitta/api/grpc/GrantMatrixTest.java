@@ -55,6 +55,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.zip.CRC32C;
@@ -734,8 +735,10 @@ class GrantMatrixTest {
             if (oneof != null && message.hasOneof(oneof) || field.hasOptionalKeyword() && !name.equals("value")) {
                 continue;
             }
-            if (given.containsKey(name) || List.of("value", "name", "id").contains(name)) {
+            if (given.containsKey(name) || List.of("value", "name").contains(name)) {
                 put(message, field, text(field, given.getOrDefault(name, "1")));
+            } else if (name.equals("id")) {
+                put(message, field, UUID.randomUUID().toString());
             } else if (name.equals("lease_millis") || name.equals("time_to_live_millis")) {
                 put(message, field, 3_600_000L);
             } else if (name.equals("lease") && type.getName().matches("(KeepAlive|RevokeLease|DescribeLease)Request")) {

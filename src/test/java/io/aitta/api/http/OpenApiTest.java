@@ -119,7 +119,7 @@ class OpenApiTest {
                         "table",
                         "key",
                         "ttl",
-                        "lease",
+                        "lease", "keep_lease",
                         "If-Match",
                         "If-None-Match",
                         "Idempotency-Key",

@@ -85,11 +85,12 @@ public final class Values {
         return value.isValidUtf8() ? json.get("value") : json;
     }
 
-    /** Adds a value, its version, and its remaining time to live if it expires. */
+    /** Adds a value, its version, and its remaining time to live and its lease if it has them. */
     public static ObjectNode put(ObjectNode json, VersionedValue value, boolean hex) {
         put(json, value.bytes(), hex);
         json.put("version", value.version());
         value.timeToLive().ifPresent(rest -> json.put("remaining_millis", rest.toMillis()));
+        value.lease().ifPresent(lease -> json.put("lease", lease));
         return json;
     }
 

@@ -140,7 +140,7 @@ final class BatchCommands {
                         + "as \\\\, \\t, \\n or \\r. For the exact bytes use --hex or -o json."
             },
             footerHeading = """
-            JSON: {"reads":[{"key","found","value","encoding","version","remaining_millis"}
+            JSON: {"reads":[{"key","found","value","encoding","version","remaining_millis","lease"}
                             or {"key","error":{"kind","reason","message"}}]}
             """,
             footer = {

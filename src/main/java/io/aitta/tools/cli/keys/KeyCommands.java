@@ -72,8 +72,8 @@ public final class KeyCommands {
             },
             footerHeading = """
             JSON: {"key","found","value","encoding":"utf-8"|"hex"|"base64","version",
-                   "remaining_millis"}; the last only if the key expires. A document has
-                   "type":"ReJSON-RL" instead of the last two
+                   "remaining_millis","lease"}; the last two only if the key has them. A document has
+                   "type":"ReJSON-RL" instead of the last three
             """,
             footer = {
                 "  aitta get greeting",
@@ -181,6 +181,11 @@ public final class KeyCommands {
                 description = "Attach the key to this lease, from 'aitta lease grant'.")
         private @Nullable String lease;
 
+        @Option(
+                names = "--keep-lease",
+                description = "The key keeps the lease that it has. Without this or --lease, a set detaches it.")
+        private boolean keepLease;
+
         @Mixin
         private ConditionMixin conditions;
 
@@ -206,9 +211,12 @@ public final class KeyCommands {
             if (timeToLive != null && neverExpires) {
                 throw CommandException.badInput("give either --ttl or --never-expires, not both");
             }
+            if (lease != null && keepLease) {
+                throw CommandException.badInput("give either --lease or --keep-lease, not both");
+            }
             SetOptions options = neverExpires ? SetOptions.DEFAULT.neverExpiring() : SetOptions.DEFAULT;
             options = timeToLive == null ? options : options.expiringAfter(timeToLive);
-            options = LeaseCommand.attach(options, lease);
+            options = keepLease ? options.keepingLease() : LeaseCommand.attach(options, lease);
             options = conditions.wantsPrevious() ? options.returningPrevious() : options;
             return conditions.condition().map(options::onlyIf).orElse(options);
         }
@@ -310,7 +318,7 @@ public final class KeyCommands {
     @Command(
             name = "persist",
             description = {
-                "Removes the time to live of a key, so that it never expires.",
+                "Removes the time to live of a key, so that it never expires, unless it has a lease.",
                 "Prints OK, even if the key had no time to live. If the key does not exist, the exit code is 1."
             },
             footerHeading = "JSON: {\"key\",\"existed\"}; with --ack fast only {\"key\",\"sent\"}",
@@ -330,10 +338,14 @@ public final class KeyCommands {
             description = {
                 "Prints the remaining time to live of a key.",
                 "The form is 1d2h3m4.567s or 567ms, which set and expire accept too; 'never' if the key does "
-                        + "not expire. If the key does not exist, the exit code is 1."
+                        + "not expire. If the key does not exist, the exit code is 1.",
+                "If the key has a lease, a line on stderr names it and says when it ends. For a key without a time to "
+                        + "live, that time is printed in place of 'never'."
             },
-            footerHeading =
-                    "JSON: {\"key\",\"found\",\"version\",\"remaining_millis\"}; the last only if the key expires",
+            footerHeading = """
+            JSON: {"key","found","version","remaining_millis","lease","lease_remaining_millis"};
+                  the last three only if the key has a time to live, or a lease
+            """,
             footer = {"  aitta ttl session:42", "  aitta -o json ttl session:42 | jq .remaining_millis"})
     static final class TtlCommand extends SingleKeyCommand {
         @Mixin
@@ -349,7 +361,20 @@ public final class KeyCommands {
             json.put("version", found.get().version());
             var remaining = found.get().remaining();
             remaining.ifPresent(rest -> json.put("remaining_millis", rest.toMillis()));
-            return printResult(remaining.map(Durations::format).orElse("never"), () -> json);
+            var ofLease = found.get().lease().map(lease -> reportLease(lease, json));
+            return printResult(remaining.or(() -> ofLease).map(Durations::format).orElse("never"), () -> json);
+        }
+
+        /** Returns the time that the lease has left. It may have ended since the read, or since the snapshot. */
+        private Duration reportLease(String lease, ObjectNode json) {
+            long millis = LeaseCommand.describe(this, lease, 1, ByteString.EMPTY)
+                    .map(described -> described.getLease().getRemainingMillis())
+                    .orElse(0L);
+            json.put("lease", lease).put("lease_remaining_millis", millis);
+            if (!isJson()) {
+                warn("the key vanishes with the lease " + lease + ", which ends " + Holders.end(millis));
+            }
+            return Duration.ofMillis(millis);
         }
     }
 

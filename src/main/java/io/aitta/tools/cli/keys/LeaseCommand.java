@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
+import io.aitta.client.LeaseOptions;
 import io.aitta.client.SetOptions;
 import io.aitta.proto.v1.DescribeLeaseRequest;
 import io.aitta.proto.v1.DescribeLeaseResponse;
@@ -103,7 +104,8 @@ final class LeaseCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            String id = table().grantLease(duration).await();
+            var options = LeaseOptions.DEFAULT.beside(beside).withHolder(holder);
+            String id = table().grantLease(duration, options).await();
             return printResult(id, () -> Json.object().put("lease", id));
         }
     }

@@ -37,7 +37,7 @@ final class RangeCommands {
                         + "with --cursor and the same range, within 30 s unless --relaxed is given."
             },
             footerHeading = """
-            JSON: a line for each key: {"key","value","encoding","version","remaining_millis"};
+            JSON: a line for each key: {"key","value","encoding","version","remaining_millis","lease"};
                   without value and encoding with --keys-only;
                   a key that is not UTF-8 is in base64, with "key_encoding":"base64";
                   a collection has "type" and "fields", the number of its elements, and no value;

@@ -54,7 +54,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading = """
         JSON: {"succeeded","version","results":[{"op","key",..}]}, where .. is of
-              get: "found","value","encoding","version","remaining_millis"; incr: "value","version";
+              get: "found","value","encoding","version","remaining_millis","lease"; incr: "value","version";
               append: "length","version"; del: "existed"; others: "existed","version";
               without "key": count: "keys"; scan: "entries","has_more"; delrange: nothing
               with --ack fast only {"sent"}

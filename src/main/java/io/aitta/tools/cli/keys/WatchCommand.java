@@ -34,6 +34,7 @@ import picocli.CommandLine.Parameters;
             "Each change is printed at least once, and those of one key in their order, even if nodes "
                     + "fail. A line has the kind (set, delete, expired, expiry_changed, range_deleted, "
                     + "fields_changed, patched), the key, the version and, after a set, the value, with tabs between them. "
+                    + "If a key has gone with its lease, its delete has lease_ended in place of the value. "
                     + "For a collection, the command and the changed elements take the place of the value. "
                     + "For a change to a part of a value of more than 16 KiB (patched), the command and the new length do.",
             "--list first prints the keys that exist, in their order and with the kind listed, and then the line "
@@ -49,7 +50,8 @@ import picocli.CommandLine.Parameters;
           "patched" has "command", "length" and "patches":[{"offset","value","encoding"}], to write into the previous value;
           "previous":{"value","encoding","version"} if the table keeps previous values, or "previous_omitted" for a
           large one; "listed" has "type";
-          "continues":true if the next change is of the same transaction
+          "continues":true if the next change is of the same transaction;
+          "lease_ended":true if the key has gone with its lease
         """,
         footer = {
             "  aitta watch                              all of the table",
@@ -171,7 +173,7 @@ final class WatchCommand extends CliCommand {
         printLine(
                 word(change) + "\t",
                 change.key(),
-                "\t" + change.version() + (hasValue ? "\t" : ""),
+                "\t" + change.version() + (hasValue ? "\t" : change.leaseEnded() ? "\tlease_ended" : ""),
                 hasValue ? change.value() : ByteString.EMPTY);
         if (previous && change.isPreviousOmitted()) {
             printLine("previous is too large to show", ByteString.EMPTY);
@@ -227,6 +229,9 @@ final class WatchCommand extends CliCommand {
         change.previous().ifPresent(value -> Values.put(json.putObject("previous"), value, false));
         if (change.isPreviousOmitted()) {
             json.put("previous_omitted", true);
+        }
+        if (change.leaseEnded()) {
+            json.put("lease_ended", true);
         }
         if (change.continues()) {
             json.put("continues", true);

@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -26,12 +27,13 @@ class HolderCommandsTest extends SingleNodeFixture {
     void aLeaseIsListedAndDescribedWithAllItsKeys() {
         createTable("agents", 1);
         String id = run("-t agents lease grant 1h").strip();
-        run("-t agents lease grant 1h");
+        run("-t agents lease grant 1h --holder web-1");
         String entries = IntStream.range(0, 600).mapToObj(i -> "%d v".formatted(i)).collect(Collectors.joining(" "));
         run("-t agents mset --lease " + id + " " + entries);
         run("-t agents mset --lease " + id + " " + entries.replace(" v", "b v"));
 
         assertThat(run("-t agents lease list").lines()).hasSize(3).anyMatch(line -> line.matches(id + " .* 1h .* 1200  anyone, 127.*"));
+        assertThat(run("-t agents lease list")).contains("  web-1 (anyone, 127");
         var limited = shell.runLine("-t agents -o json lease list --limit 1");
         assertThat(limited.json().get("leases")).hasSize(1);
         assertThat(limited.err()).contains("there may be more");
@@ -42,6 +44,33 @@ class HolderCommandsTest extends SingleNodeFixture {
         run("-t agents lease revoke " + id);
         shell.runLine("-t agents lease describe " + id).fails(1, "has ended, or is one of another table\n");
         shell.runLine("lease describe nonsense").fails(2, "(BAD_LEASE)\n");
+    }
+
+    @Test
+    void aKeyShowsItsLeaseAndCanKeepItAndAWatchSeesItEnd() {
+        String id = run("lease grant 1h --beside web").strip();
+        run("set web 1 --lease " + id);
+        run("set web 2 --keep-lease");
+        shell.runLine("set web 3 --keep-lease --lease " + id).fails(2, "not both\n");
+
+        var ttl = shell.runLine("ttl web");
+        assertThat(ttl.out()).matches("(1h|5\\dm.*)\n");
+        assertThat(ttl.err()).contains(id, "unless it is renewed");
+        assertThat(shell.runLine("-o json ttl web").json().get("lease_remaining_millis").longValue()).isPositive();
+        for (String read : List.of("ttl web", "get web", "mget web", "scan")) {
+            assertThat(run("-o json " + read)).contains("\"lease\":\"" + id + "\"");
+        }
+        run("expire web 10d");
+        assertThat(run("ttl web")).matches("(10|9)d.*\n");
+
+        var snapshot = shell.runLine("-o json snapshot take").json();
+        String before = snapshot.get("snapshot").textValue();
+        run("lease revoke " + id);
+        String watch = "watch --limit 1 --from-token " + snapshot.get("watch_token").textValue();
+        assertThat(run(watch)).matches("delete\tweb\t\\d+\tlease_ended\n");
+        assertThat(run("-o json " + watch)).contains("\"lease_ended\":true");
+        assertThat(shell.runLine("ttl web --snapshot " + before).err()).contains("which ends now");
+        run("snapshot close " + before);
     }
 
     @Test

@@ -60,8 +60,8 @@ class ReferenceExamplesIT {
     private static final Pattern SERVED =
             Pattern.compile("aitta_request_duration_seconds_count\\{operation=\"(\\w+)\".*} [1-9]");
     private static final Pattern ASSIGNMENT = Pattern.compile("([A-Z]+)=\\$\\((.*)\\)");
-    /** The methods of Kv that the command line needs no example for: other commands or the client library use them. */
-    private static final Set<String> INDIRECT = Set.of("SetFields", "GetTime");
+    /** The methods of Kv that the command line needs no example for: other commands or the client library use them, or they need two users. */
+    private static final Set<String> INDIRECT = Set.of("SetFields", "GetTime", "EndLease");
 
     /** The working directory of the examples. */
     @TempDir

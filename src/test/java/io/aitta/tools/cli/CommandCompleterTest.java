@@ -55,6 +55,7 @@ class CommandCompleterTest {
                         "list",
                         "describe",
                         "drop",
+                        "resume-locks",
                         "set-replicas",
                         "set-learners");
         assertThat(offered("help table ")).contains("create", "alter");

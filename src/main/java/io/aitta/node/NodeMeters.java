@@ -125,7 +125,11 @@ final class NodeMeters {
     /** Only a primary counts the leases and locks of its partition, so the sum of all nodes is that of the cluster. */
     void ofHolders(PartitionAccess partitions, Expirations expirations) {
         timers(partitions, "aitta.leases", "Leases at this node's primaries", LeaseTimers.Counts::leases);
-        timers(partitions, "aitta.locks.held", "Locks that are held at this node's primaries", LeaseTimers.Counts::locks);
+        timers(
+                partitions,
+                "aitta.locks.held",
+                "Locks that are held at this node's primaries",
+                LeaseTimers.Counts::locks);
         timers(
                 partitions,
                 "aitta.locks.waiters",
@@ -149,7 +153,8 @@ final class NodeMeters {
 
     private void lostHolders(Expirations expirations, String kind, ToDoubleFunction<Expirations> count) {
         FunctionCounter.builder("aitta.holders.lost", expirations, count)
-                .description("Leases and locks that have run out at this node's primaries, because their holders did not renew them")
+                .description(
+                        "Leases and locks that have run out at this node's primaries, because their holders did not renew them")
                 .tag("kind", kind)
                 .register(registry);
     }

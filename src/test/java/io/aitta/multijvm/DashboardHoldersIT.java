@@ -58,7 +58,8 @@ class DashboardHoldersIT extends DashboardInBrowser {
                 .boxed()
                 .collect(Collectors.toMap(i -> copyFromUtf8("agents/" + i), i -> copyFromUtf8("up")));
         entries.put(ByteString.copyFrom(new byte[] {(byte) 0xff, '<'}), ByteString.EMPTY);
-        client.multiSet(List.copyOf(entries.entrySet()), SetOptions.DEFAULT.attachedTo(lease)).await();
+        client.multiSet(List.copyOf(entries.entrySet()), SetOptions.DEFAULT.attachedTo(lease))
+                .await();
         open();
         list(table, "leases", "said('#holders-list .key') === '" + lease + "'");
         assertThat(page.text("#holders-list [data-label=\"Holder\"]")).startsWith("anyone, 127.0.0.1:");
@@ -93,7 +94,8 @@ class DashboardHoldersIT extends DashboardInBrowser {
     @Test
     void aPauseOfLocksAndAFailureAreShown() {
         open();
-        page.respond("/locks/list", new Page.Instead(200, "{\"locks\":[],\"cursor\":\"\",\"paused_millis\":\"15000\"}"));
+        page.respond(
+                "/locks/list", new Page.Instead(200, "{\"locks\":[],\"cursor\":\"\",\"paused_millis\":\"15000\"}"));
         list("default", "locks", "said('[data-for=\"holders\"]').includes('paused for up to 15 s')");
         page.respond("/leases/list", new Page.Instead(503, "{\"message\":\"no quorum\"}"));
         list("default", "leases", "said('[data-for=\"holders\"]') === 'no quorum'");

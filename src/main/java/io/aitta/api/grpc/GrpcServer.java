@@ -266,7 +266,8 @@ public final class GrpcServer {
 
     /** Whether a method belongs to {@code Kv} or {@code Locking}, which read and write tables. */
     public static boolean isForData(MethodDescriptor method) {
-        return method.getFile().equals(KvProto.getDescriptor()) || method.getFile().equals(LockProto.getDescriptor());
+        return method.getFile().equals(KvProto.getDescriptor())
+                || method.getFile().equals(LockProto.getDescriptor());
     }
 
     public ConnectionGate gate() {

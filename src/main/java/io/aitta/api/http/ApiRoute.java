@@ -78,7 +78,11 @@ public record ApiRoute(
 
     /** All routes of a node: the methods of the services {@code Kv}, {@code Locking}, {@code Admin} and {@code Http}. */
     public static List<ApiRoute> all(Calls calls) {
-        return Stream.of(KvProto.getDescriptor(), LockProto.getDescriptor(), AdminProto.getDescriptor(), HttpProto.getDescriptor())
+        return Stream.of(
+                        KvProto.getDescriptor(),
+                        LockProto.getDescriptor(),
+                        AdminProto.getDescriptor(),
+                        HttpProto.getDescriptor())
                 .flatMap(file -> of(file.getServices().get(0), calls).stream())
                 .toList();
     }

@@ -172,9 +172,7 @@ record AnyPort(ManagedChannel channel, InetSocketAddress httpAddress) {
                                 : JsonFormat.printer()
                                         .preservingProtoFieldNames()
                                         .print(body));
-        if (isForKey
-                || !GrpcServer.isForData(method)
-                || !reply.reason().equals("OK")) {
+        if (isForKey || !GrpcServer.isForData(method) || !reply.reason().equals("OK")) {
             return reply;
         }
         // In JSON, keys and values are in base64, where a search for their text would find nothing.

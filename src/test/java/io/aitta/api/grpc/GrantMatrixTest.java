@@ -378,7 +378,8 @@ class GrantMatrixTest {
         assertThat(send(writer, "ListLocks", of)).allMatch(reply -> reply.text().contains("SECRET"));
         assertThat(send(cart, "ListLocks", of))
                 .hasSize(2)
-                .allSatisfy(reply -> assertThat(reply.text()).contains("cart:lock").doesNotContain("SECRET"));
+                .allSatisfy(
+                        reply -> assertThat(reply.text()).contains("cart:lock").doesNotContain("SECRET"));
         assertThat(send(twoPrefixes, "ListLocks", of))
                 .allSatisfy(reply -> assertThat(reply.text()).contains("one of [cart:, view:]"));
         send(writer, "Release", foreign);
@@ -389,16 +390,22 @@ class GrantMatrixTest {
         String id = grantWithKeys("SECRET-leased", "cart:leased");
         String lease = "table: 'split' lease: '" + id + "'";
 
-        assertThat(send(cart, "Transaction", "table: 'split' then_operations {set {key: 'cart:x' lease: '" + id + "'}}"))
+        assertThat(send(
+                        cart,
+                        "Transaction",
+                        "table: 'split' then_operations {set {key: 'cart:x' lease: '" + id + "'}}"))
                 .allMatch(reply -> reply.reason().equals("LEASE_NOT_FOUND"));
         for (String method : List.of("KeepAlive", "RevokeLease", "EndLease")) {
             assertThat(send(cart, method, lease)).allMatch(Reply::isDenied);
         }
         assertThat(send(cart, "DescribeLease", lease))
                 .hasSize(2)
-                .allSatisfy(reply -> assertThat(reply.text()).contains("cart:leased").doesNotContain("SECRET"));
-        assertThat(send(writer, "DescribeLease", lease)).allMatch(reply -> reply.text().contains("SECRET"));
-        assertThat(send(writer, "KeepAlive", lease)).allMatch(reply -> reply.reason().equals("OK"));
+                .allSatisfy(reply ->
+                        assertThat(reply.text()).contains("cart:leased").doesNotContain("SECRET"));
+        assertThat(send(writer, "DescribeLease", lease))
+                .allMatch(reply -> reply.text().contains("SECRET"));
+        assertThat(send(writer, "KeepAlive", lease))
+                .allMatch(reply -> reply.reason().equals("OK"));
         send(writer, "RevokeLease", lease);
     }
 
@@ -441,10 +448,24 @@ class GrantMatrixTest {
         String id = grantWithKeys("leased");
         Path token = dir.resolve("token");
 
-        shell.run("-t", "split", "lease", "revoke", id, "--token-file", Files.writeString(token, cart).toString())
+        shell.run(
+                        "-t",
+                        "split",
+                        "lease",
+                        "revoke",
+                        id,
+                        "--token-file",
+                        Files.writeString(token, cart).toString())
                 .fails(3, "(PERMISSION_DENIED)\n");
         assertThat(aitta.client().table("split").exists("leased").await()).isTrue();
-        shell.run("-t", "split", "lease", "revoke", id, "--token-file", Files.writeString(token, ADMIN).toString())
+        shell.run(
+                        "-t",
+                        "split",
+                        "lease",
+                        "revoke",
+                        id,
+                        "--token-file",
+                        Files.writeString(token, ADMIN).toString())
                 .prints("OK\n");
     }
 
@@ -453,7 +474,8 @@ class GrantMatrixTest {
         var table = aitta.newClient(client -> client.token(writer)).table("split");
         String id = table.grantLease(Duration.ofHours(1)).await();
         for (String key : keys) {
-            table.set(copyFromUtf8(key), copyFromUtf8("1"), SetOptions.DEFAULT.attachedTo(id)).await();
+            table.set(copyFromUtf8(key), copyFromUtf8("1"), SetOptions.DEFAULT.attachedTo(id))
+                    .await();
         }
         return id;
     }

@@ -80,7 +80,8 @@ class ApiServerTest {
         for (String path : List.of("leases/1/keep-alive", "leases/1/revoke", "leases/1/end", "locks/end")) {
             http.post(path, "").assertStatus(200);
         }
-        assertThat(services.admission().requests()).isEqualTo(services.admission().limits().inFlightRequests());
+        assertThat(services.admission().requests())
+                .isEqualTo(services.admission().limits().inFlightRequests());
         overloaded.close(Duration.ZERO).toCompletableFuture().join();
     }
 

@@ -158,7 +158,9 @@ class KeysOverHttpProtectionTest {
     @Test
     void requestsUseUpTheQuotaOfTheirTable() {
         var metered = createTable("metered");
-        String lease = "leases/" + metered.post("leases", "{'lease_millis':600000}", AUTH, bearer(ADMIN)).at("/lease");
+        String lease = "leases/"
+                + metered.post("leases", "{'lease_millis':600000}", AUTH, bearer(ADMIN))
+                        .at("/lease");
         metered.put("k", LARGE, AUTH, bearer(ADMIN)).assertStatus(204);
 
         var rejected = metered.get("k", AUTH, bearer(ADMIN)).assertError(429, "QUOTA_EXCEEDED");

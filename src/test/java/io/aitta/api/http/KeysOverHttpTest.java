@@ -158,7 +158,10 @@ class KeysOverHttpTest {
     @Test
     @SuppressWarnings("try") // The lock only has to be held.
     void aLockCanBeListedDescribedAndEnded() throws InterruptedException {
-        try (var held = table.mutex("job").withHolder("worker").withLease(Duration.ofHours(1)).acquire()) {
+        try (var held = table.mutex("job")
+                .withHolder("worker")
+                .withLease(Duration.ofHours(1))
+                .acquire()) {
             assertThat(http.post("locks/list", "").at("/locks/0/key")).isEqualTo("am9i");
             assertThat(http.post("locks/describe", "{'key':'am9i'}").at("/lock/holder/claim/holder"))
                     .isEqualTo("worker");

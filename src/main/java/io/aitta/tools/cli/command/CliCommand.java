@@ -70,13 +70,15 @@ public abstract class CliCommand implements Callable<Integer> {
     /** For the methods that {@link AittaTable} lacks. As with {@link #admin}, the timeout counts from now. */
     public final KvGrpc.KvBlockingStub kv() {
         var admin = admin();
-        return KvGrpc.newBlockingStub(admin.getChannel()).withDeadline(admin.getCallOptions().getDeadline());
+        return KvGrpc.newBlockingStub(admin.getChannel())
+                .withDeadline(admin.getCallOptions().getDeadline());
     }
 
     /** Like {@link #kv}. */
     public final LockingGrpc.LockingBlockingStub locking() {
         var admin = admin();
-        return LockingGrpc.newBlockingStub(admin.getChannel()).withDeadline(admin.getCallOptions().getDeadline());
+        return LockingGrpc.newBlockingStub(admin.getChannel())
+                .withDeadline(admin.getCallOptions().getDeadline());
     }
 
     /** Returns the --timeout of this command line; empty if it has none. */

@@ -2,8 +2,8 @@ package io.aitta.tools.cli.keys;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.ByteText;
 import io.aitta.common.OutsideText;
+import io.aitta.kv.ByteText;
 import io.aitta.proto.v1.Owner;
 import io.aitta.tools.cli.text.Durations;
 import io.aitta.tools.cli.text.Json;
@@ -38,7 +38,9 @@ final class Holders {
     static String since(long unixMillis) {
         return unixMillis == 0
                 ? "-"
-                : Instant.ofEpochMilli(unixMillis).truncatedTo(ChronoUnit.SECONDS).toString();
+                : Instant.ofEpochMilli(unixMillis)
+                        .truncatedTo(ChronoUnit.SECONDS)
+                        .toString();
     }
 
     static String time(long millis) {

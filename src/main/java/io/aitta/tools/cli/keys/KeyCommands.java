@@ -362,7 +362,8 @@ public final class KeyCommands {
             var remaining = found.get().remaining();
             remaining.ifPresent(rest -> json.put("remaining_millis", rest.toMillis()));
             var ofLease = found.get().lease().map(lease -> reportLease(lease, json));
-            return printResult(remaining.or(() -> ofLease).map(Durations::format).orElse("never"), () -> json);
+            return printResult(
+                    remaining.or(() -> ofLease).map(Durations::format).orElse("never"), () -> json);
         }
 
         /** Returns the time that the lease has left. It may have ended since the read, or since the snapshot. */

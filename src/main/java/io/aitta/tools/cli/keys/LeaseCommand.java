@@ -92,8 +92,9 @@ final class LeaseCommand extends CommandGroup {
         @Option(
                 names = "--beside",
                 paramLabel = "KEY",
-                description = "Store the lease in the slot of this key or {TAG}. That makes attaching keys of this slot, "
-                        + "and ending the lease, two to three times faster.")
+                description =
+                        "Store the lease in the slot of this key or {TAG}. That makes attaching keys of this slot, "
+                                + "and ending the lease, two to three times faster.")
         private String beside = "";
 
         @Option(
@@ -174,7 +175,8 @@ final class LeaseCommand extends CommandGroup {
             var request = ListLeasesRequest.newBuilder().setTable(settings().table());
             var listing = pages.read(
                     this,
-                    (size, cursor) -> kv().listLeases(request.setLimit(size).setCursor(cursor).build()),
+                    (size, cursor) -> kv().listLeases(
+                                    request.setLimit(size).setCursor(cursor).build()),
                     ListLeasesResponse::getLeasesList,
                     ListLeasesResponse::getCursor);
             var leases = listing.items().stream()
@@ -224,7 +226,9 @@ final class LeaseCommand extends CommandGroup {
                             + "\nduration:  " + Holders.time(lease.getLeaseMillis())
                             + "\nends:      " + Holders.end(lease.getRemainingMillis())
                             + "\n\n"
-                            + new TextTable<ByteString>().column("KEY", Holders::key).of(listing.items()),
+                            + new TextTable<ByteString>()
+                                    .column("KEY", Holders::key)
+                                    .of(listing.items()),
                     () -> json(lease).set("keys", Json.array(listing.items(), DescribeCommand::keyAsJson)));
         }
 

@@ -2,6 +2,7 @@ package io.aitta.tools.cli.keys;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
+import io.aitta.common.OutsideText;
 import io.aitta.proto.v1.ClaimInfo;
 import io.aitta.proto.v1.DescribeLockRequest;
 import io.aitta.proto.v1.DescribeLockResponse;
@@ -13,7 +14,6 @@ import io.aitta.tools.cli.command.CliCommand;
 import io.aitta.tools.cli.command.CommandException;
 import io.aitta.tools.cli.command.CommandGroup;
 import io.aitta.tools.cli.command.Values;
-import io.aitta.common.OutsideText;
 import io.aitta.tools.cli.text.Json;
 import io.aitta.tools.cli.text.Text;
 import io.aitta.tools.cli.text.TextTable;
@@ -29,10 +29,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "locks",
         description = "Shows who holds locks and who waits, and ends a lock.",
-        subcommands = {
-            LocksCommand.ListCommand.class,
-            LocksCommand.DescribeCommand.class,
-            LocksCommand.EndCommand.class
+        subcommands = {LocksCommand.ListCommand.class, LocksCommand.DescribeCommand.class, LocksCommand.EndCommand.class
         })
 final class LocksCommand extends CommandGroup {
     private static String who(ClaimInfo claim) {
@@ -88,7 +85,8 @@ final class LocksCommand extends CommandGroup {
                     ListLocksRequest.newBuilder().setTable(settings().table()).setPrefix(Values.utf8(prefix));
             var listing = pages.read(
                     this,
-                    (size, cursor) -> locking().listLocks(request.setLimit(size).setCursor(cursor).build()),
+                    (size, cursor) -> locking()
+                            .listLocks(request.setLimit(size).setCursor(cursor).build()),
                     ListLocksResponse::getLocksList,
                     ListLocksResponse::getCursor);
             var locks = listing.items().stream()
@@ -99,10 +97,13 @@ final class LocksCommand extends CommandGroup {
             return print(
                     () -> new TextTable<LockInfo>()
                             .column("LOCK", lock -> Holders.key(lock.getKey()))
-                            .column("SINCE", lock -> Holders.since(lock.getHolder().getSinceMillis()))
+                            .column(
+                                    "SINCE",
+                                    lock -> Holders.since(lock.getHolder().getSinceMillis()))
                             .column(
                                     "ENDS IN",
-                                    lock -> Holders.time(lock.getRemainingMillis()) + (lock.getIsEnding() ? " (ending)" : ""))
+                                    lock -> Holders.time(lock.getRemainingMillis())
+                                            + (lock.getIsEnding() ? " (ending)" : ""))
                             .column("WAITERS", LockInfo::getWaiters)
                             .column("HOLDER", lock -> who(lock.getHolder()))
                             .of(locks),
@@ -132,11 +133,14 @@ final class LocksCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            var request =
-                    DescribeLockRequest.newBuilder().setTable(settings().table()).setKey(Values.utf8(name));
+            var request = DescribeLockRequest.newBuilder()
+                    .setTable(settings().table())
+                    .setKey(Values.utf8(name));
             var listing = pages.read(
                     this,
-                    (size, cursor) -> locking().describeLock(request.setLimit(size).setCursor(cursor).build()),
+                    (size, cursor) -> locking()
+                            .describeLock(
+                                    request.setLimit(size).setCursor(cursor).build()),
                     DescribeLockResponse::getWaitersList,
                     DescribeLockResponse::getCursor);
             var found = listing.first();
@@ -145,7 +149,8 @@ final class LocksCommand extends CommandGroup {
                     () -> found.hasLock() ? text(found.getLock(), listing.items()) : "",
                     () -> Json.object()
                             .<ObjectNode>set("lock", found.hasLock() ? json(found.getLock()) : null)
-                            .<ObjectNode>set("waiters", Json.array(listing.items(), waiter -> put(Json.object(), waiter)))
+                            .<ObjectNode>set(
+                                    "waiters", Json.array(listing.items(), waiter -> put(Json.object(), waiter)))
                             .put("paused_millis", found.getPausedMillis()));
             if (!found.hasLock()) {
                 throw CommandException.notFound("nobody holds the lock " + Text.quote(name));
@@ -190,7 +195,8 @@ final class LocksCommand extends CommandGroup {
         @Option(
                 names = "--claim",
                 paramLabel = "ID",
-                description = "Only if this claim, from 'aitta locks describe', still holds it. A later holder is left alone.")
+                description =
+                        "Only if this claim, from 'aitta locks describe', still holds it. A later holder is left alone.")
         private @Nullable String claim;
 
         @Override
@@ -206,11 +212,16 @@ final class LocksCommand extends CommandGroup {
                             .build());
             long remaining = response.getRemainingMillis();
             int status = print(
-                    () -> response.getEnded() ? "ended; the lock is free in " + Holders.time(remaining) + " at the latest\n" : "",
-                    () -> Json.object().put("key", name).put("ended", response.getEnded()).put("remaining_millis", remaining));
+                    () -> response.getEnded()
+                            ? "ended; the lock is free in " + Holders.time(remaining) + " at the latest\n"
+                            : "",
+                    () -> Json.object()
+                            .put("key", name)
+                            .put("ended", response.getEnded())
+                            .put("remaining_millis", remaining));
             if (!response.getEnded()) {
-                throw CommandException.notFound(
-                        (claim == null ? "nobody holds" : "this claim does not hold") + " the lock " + Text.quote(name));
+                throw CommandException.notFound((claim == null ? "nobody holds" : "this claim does not hold")
+                        + " the lock " + Text.quote(name));
             }
             return status;
         }

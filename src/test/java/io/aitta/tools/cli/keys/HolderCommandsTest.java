@@ -28,17 +28,23 @@ class HolderCommandsTest extends SingleNodeFixture {
         createTable("agents", 1);
         String id = run("-t agents lease grant 1h").strip();
         run("-t agents lease grant 1h --holder web-1");
-        String entries = IntStream.range(0, 600).mapToObj(i -> "%d v".formatted(i)).collect(Collectors.joining(" "));
+        String entries =
+                IntStream.range(0, 600).mapToObj(i -> "%d v".formatted(i)).collect(Collectors.joining(" "));
         run("-t agents mset --lease " + id + " " + entries);
         run("-t agents mset --lease " + id + " " + entries.replace(" v", "b v"));
 
-        assertThat(run("-t agents lease list").lines()).hasSize(3).anyMatch(line -> line.matches(id + " .* 1h .* 1200  anyone, 127.*"));
+        assertThat(run("-t agents lease list").lines())
+                .hasSize(3)
+                .anyMatch(line -> line.matches(id + " .* 1h .* 1200  anyone, 127.*"));
         assertThat(run("-t agents lease list")).contains("  web-1 (anyone, 127");
         var limited = shell.runLine("-t agents -o json lease list --limit 1");
         assertThat(limited.json().get("leases")).hasSize(1);
         assertThat(limited.err()).contains("there may be more");
         assertThat(run("-t agents lease describe " + id)).contains("unless it is renewed", "\nKEY\n0\n0b\n1\n");
-        assertThat(shell.runLine("-t agents -o json lease describe " + id).json().get("keys")).hasSize(1_200);
+        assertThat(shell.runLine("-t agents -o json lease describe " + id)
+                        .json()
+                        .get("keys"))
+                .hasSize(1_200);
         assertThat(metric("aitta_leases")).isGreaterThanOrEqualTo(2);
 
         run("-t agents lease revoke " + id);
@@ -56,7 +62,11 @@ class HolderCommandsTest extends SingleNodeFixture {
         var ttl = shell.runLine("ttl web");
         assertThat(ttl.out()).matches("(1h|5\\dm.*)\n");
         assertThat(ttl.err()).contains(id, "unless it is renewed");
-        assertThat(shell.runLine("-o json ttl web").json().get("lease_remaining_millis").longValue()).isPositive();
+        assertThat(shell.runLine("-o json ttl web")
+                        .json()
+                        .get("lease_remaining_millis")
+                        .longValue())
+                .isPositive();
         for (String read : List.of("ttl web", "get web", "mget web", "scan")) {
             assertThat(run("-o json " + read)).contains("\"lease\":\"" + id + "\"");
         }
@@ -66,7 +76,8 @@ class HolderCommandsTest extends SingleNodeFixture {
         var snapshot = shell.runLine("-o json snapshot take").json();
         String before = snapshot.get("snapshot").textValue();
         run("lease revoke " + id);
-        String watch = "watch --limit 1 --from-token " + snapshot.get("watch_token").textValue();
+        String watch =
+                "watch --limit 1 --from-token " + snapshot.get("watch_token").textValue();
         assertThat(run(watch)).matches("delete\tweb\t\\d+\tlease_ended\n");
         assertThat(run("-o json " + watch)).contains("\"lease_ended\":true");
         assertThat(shell.runLine("ttl web --snapshot " + before).err()).contains("which ends now");
@@ -82,7 +93,9 @@ class HolderCommandsTest extends SingleNodeFixture {
                 mutex.withHolder("second").acquire().close();
                 return null;
             });
-            Await.until("the second claim waits", () -> run("locks describe nightly").contains("second (anyone, 127"));
+            Await.until(
+                    "the second claim waits",
+                    () -> run("locks describe nightly").contains("second (anyone, 127"));
             assertThat(run("locks list").lines())
                     .hasSize(2)
                     .anyMatch(line -> line.matches("nightly .* 1  first\\\\x0aline \\(anyone, 127.*"));
@@ -94,7 +107,8 @@ class HolderCommandsTest extends SingleNodeFixture {
 
             shell.runLine("locks end nightly --claim other").fails(1, "does not hold the lock 'nightly'\n");
             shell.run("locks", "end", "nightly", "--claim", "").fails(2, "prints the claim\n");
-            assertThat(run("locks end nightly --claim " + lock.get("claim").textValue())).startsWith("ended; ");
+            assertThat(run("locks end nightly --claim " + lock.get("claim").textValue()))
+                    .startsWith("ended; ");
 
             assertThat(run("locks describe nightly")).contains("can no longer be renewed", "waiters:  1");
             assertThat(second).isNotDone();
@@ -115,7 +129,9 @@ class HolderCommandsTest extends SingleNodeFixture {
 
             run("table resume-locks paused");
 
-            Await.until("the pause has ended", () -> shell.runLine("-t paused locks list").err().isEmpty());
+            Await.until(
+                    "the pause has ended",
+                    () -> shell.runLine("-t paused locks list").err().isEmpty());
         }
     }
 

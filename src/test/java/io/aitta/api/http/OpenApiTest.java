@@ -120,6 +120,7 @@ class OpenApiTest {
                         "key",
                         "ttl",
                         "lease",
+                        "keep_lease",
                         "If-Match",
                         "If-None-Match",
                         "Idempotency-Key",

@@ -8,6 +8,7 @@ import { Endpoint, type Purpose } from './endpoint.js';
 import { Failure } from './failure.js';
 import type { ResponseHeader } from './generated/aitta/v1/kv.js';
 import { Lifetime } from './lifetime.js';
+import { Renewer } from './renewer.js';
 import { Router } from './router.js';
 import type { Routes } from './routes.js';
 
@@ -30,6 +31,7 @@ const DIAGNOSIS_TIMEOUT_MS = 50;
 export class Connection {
   /** What the client must end before it closes. */
   readonly leases = new Set<{ end(): Promise<void> }>();
+  readonly renewer = new Renewer(this);
   readonly lifetime = new Lifetime();
   readonly #credentials: Credentials;
   readonly #router: Router;

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { hostname } from 'node:os';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { isLoopback, type Address } from './address.js';
@@ -20,6 +21,9 @@ export interface SecurityOptions {
 
 /** TLS forbids an IP address as the server name indication, and Node.js enforces that, but grpc-js always sends a name. */
 const NO_SERVER_NAME = 'ip-address.invalid';
+
+/** How the nodes name this process as the owner of leases, locks, snapshots and watches. Metadata must be ASCII. */
+const PROCESS = `${process.pid}@${hostname()}`.replace(/[^!-~]/g, '?');
 
 const pem = check.nonEmpty(check.copiedBytes);
 const pemFiles = check.options({ ca: pem, cert: pem, key: pem });
@@ -67,6 +71,7 @@ export class Credentials {
   /** The headers of a call, with the current token. */
   metadata(): grpc.Metadata {
     const metadata = new grpc.Metadata();
+    metadata.set('aitta-process', PROCESS);
     if (this.#settings.token) metadata.set('authorization', this.#settings.token());
     return metadata;
   }

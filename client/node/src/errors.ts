@@ -57,12 +57,12 @@ export class LockTimeoutError extends AittaError {
   override name = 'LockTimeoutError';
 }
 
-/** The reason of a lease's signal: the lock is lost or released. */
+/** The lock is lost or released. It is the reason of a lease's signal. If `transact` throws it, nothing has happened. */
 export class LockLostError extends AittaError {
   override name = 'LockLostError';
 }
 
-/** The reason of a KeyLease's signal: the lease is lost or revoked. */
+/** The reason of a KeyLease's signal: the lease is lost, revoked or detached. */
 export class LeaseLostError extends AittaError {
   override name = 'LeaseLostError';
 }

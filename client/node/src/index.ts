@@ -1,10 +1,11 @@
 export { connect } from './client.js';
 export type { Client, ConnectOptions, CreateTableOptions, TableInfo, TableOptions } from './client.js';
 export * from './errors.js';
-export type { KeyLease } from './lease.js';
+export type { KeyLease, LeaseOptions } from './lease.js';
 export type { Election, Lease, LockOptions } from './lock.js';
 export type { Mirror, MirrorOptions, MirrorState } from './mirror.js';
 export type { Reader } from './reader.js';
+export type { RegisterOptions, Registration } from './registration.js';
 export type { Snapshot, SnapshotOptions } from './snapshot.js';
 export type { Table } from './table.js';
 export type { TransactionContext, TransactOptions } from './transaction.js';

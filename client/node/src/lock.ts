@@ -61,6 +61,8 @@ export class Lease {
     this.#connection = connection;
     this.#names = names;
     this.#renewal = new Renewal(connection, names.claim.leaseMillis, {
+      table: names.table,
+      name: () => names,
       renew: async (settings) => (await connection.call(Locking.renew, names, settings)).held,
       end: (settings) => connection.call(Locking.release, names, settings),
       lost: (why) => new LockLostError(`the lock '${names.key}' is no longer held: ${why}`),
@@ -69,12 +71,17 @@ export class Lease {
     });
   }
 
+  /** @internal */
+  get names(): Names {
+    return this.#names;
+  }
+
   /** The fencing token, which is higher than that of every earlier holder. */
   get token(): bigint {
     return this.#token;
   }
 
-  /** A compare for `Table.transaction`, which holds while this lease has the lock. */
+  /** A compare for `Table.transaction`, which holds while this lease has the lock. See also `TransactionContext.require`. */
   get ifHeld(): Compare {
     return this.#ifHeld;
   }
@@ -111,7 +118,7 @@ export class Lease {
     const { key, condition: { version, value, exists = true } = {} } = grant.ifHeld;
     this.#ifHeld = version !== undefined ? { key, version } : value ? { key, value } : { key, exists };
     this.#token = grant.token;
-    if (this.#renewal.isDue) {
+    if (now() > this.#renewal.dueAt) {
       const renewed = await this.#renewal.begin((settings) => this.#connection.call(Locking.renew, this.#names, settings), signal);
       if (!renewed.held) return false;
       this.#token = renewed.token;

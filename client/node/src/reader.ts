@@ -34,8 +34,8 @@ export class Reader {
   /** Like `get`, without the value, and for a key of any type. */
   async timeToLive(key: Data, options?: CallOptions): Promise<Omit<Value, 'value'> | null> {
     const request = { key: check.bytes(key, 'the key') };
-    const { found, version, remainingMillis } = await this.#scope.read(Kv.timeToLive, request.key, request, check.callOptions(options));
-    return found ? { version, ...results.ttl(remainingMillis) } : null;
+    const { found, version, remainingMillis, lease } = await this.#scope.read(Kv.timeToLive, request.key, request, check.callOptions(options));
+    return found ? { version, ...results.ttl(remainingMillis), ...results.lease(lease) } : null;
   }
 
   /** Like `get` for each key, in one call. Throws BatchError if some keys fail. */

@@ -2,6 +2,7 @@ import { uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CallSettings, Connection } from './connection.js';
 import { AittaError, ClosedError, UnavailableError } from './errors.js';
+import type { RenewAllRequest_Lock } from './generated/aitta/v1/lock.js';
 
 /** The most by which a clock that runs during a suspension has been ahead of `performance.now()`, which does not. */
 let lead = -Infinity;
@@ -14,11 +15,16 @@ export function now(): number {
   return monotonic + lead;
 }
 
+const MAX_RETRY_PAUSE_MS = 1_000;
+
 type Attempt<Response> = (settings: CallSettings) => Promise<Response>;
 
 /** What differs between the leases of locks and of keys. */
 interface Terms {
-  /** Returns whether the lease is still alive. */
+  table: string;
+  /** For RenewAll: the id of a lease of keys, or a lock. */
+  name(): string | RenewAllRequest_Lock;
+  /** Renews only this lease, and returns whether it is still alive. */
   renew: Attempt<boolean>;
   end: Attempt<unknown>;
   /** Makes the reason of the signal. */
@@ -30,16 +36,19 @@ interface Terms {
 /** The holder's side of a lease. It is renewed after each fifth of its duration, and counts as lost after four fifths without a renewal. */
 export class Renewal {
   readonly #connection: Connection;
-  readonly #terms: Terms;
-  readonly #fifth: number;
+  readonly terms: Terms;
+  /** Of the duration, in milliseconds. */
+  readonly fifth: number;
   readonly #lost = new AbortController();
   #countsFrom = now();
+  /** Why the last renewal has failed. */
+  #problem = '';
   #ended?: Promise<void>;
 
   constructor(connection: Connection, leaseMillis: bigint, terms: Terms) {
     this.#connection = connection;
-    this.#terms = terms;
-    this.#fifth = Number(leaseMillis) / 5;
+    this.terms = terms;
+    this.fifth = Number(leaseMillis) / 5;
     connection.leases.add(this);
     // The first renewal must not spend the lease on a handshake.
     connection.connect('locks');
@@ -50,12 +59,16 @@ export class Renewal {
   }
 
   get held(): boolean {
-    if (now() >= this.#usableUntil()) this.#lose('it was not renewed in time');
+    if (now() >= this.usableUntil) this.lose(`it was not renewed in time${this.#problem}`);
     return !this.signal.aborted;
   }
 
-  get isDue(): boolean {
-    return now() > this.#countsFrom + this.#fifth;
+  get dueAt(): number {
+    return this.#countsFrom + this.fifth;
+  }
+
+  get usableUntil(): number {
+    return this.#countsFrom + 4 * this.fifth;
   }
 
   /** Makes a call from which the lease counts, before the application has got the lease. */
@@ -65,44 +78,48 @@ export class Renewal {
     return response;
   }
 
-  /** Starts the renewals in the background. */
-  keepRenewing(): void {
+  /**
+   * Starts the renewals in the background.
+   *
+   * @param countsFrom when the lease was last extended, if not by `begin`
+   */
+  keepRenewing(countsFrom = this.#countsFrom): void {
     // Only the closing of the client ends a lease that the application has not got yet.
     if (this.signal.aborted) throw new ClosedError('the client is closed', 'CLIENT_CLOSED');
-    this.#renewUntilLost().catch((error) => this.#lose(String(error)));
+    this.#countsFrom = countsFrom;
+    this.#connection.renewer.schedule(this, this.dueAt);
+  }
+
+  /** Takes the outcome of a renewal. If that is unknown, the attempts go on until the lease is lost. */
+  settle(outcome: boolean | Error, sent: number): void {
+    this.#problem = outcome instanceof Error ? ` (${outcome.message})` : '';
+    if (outcome === false) this.lose(this.terms.whyNotRenewed);
+    if (!this.held) return;
+    if (outcome === true) this.#countsFrom = sent;
+    this.#connection.renewer.schedule(this, outcome === true ? this.dueAt : now() + Math.min(this.fifth / 10, MAX_RETRY_PAUSE_MS));
+  }
+
+  lose(why: string): void {
+    this.#connection.renewer.remove(this);
+    if (!this.signal.aborted) this.#lost.abort(this.terms.lost(why));
   }
 
   end(): Promise<void> {
-    this.#lose(this.#terms.whyEnded);
+    this.lose(this.terms.whyEnded);
     return (this.#ended ??= this.#sendEnd());
   }
 
-  #usableUntil() {
-    return this.#countsFrom + 4 * this.#fifth;
-  }
-
-  #lose(why: string) {
-    this.#lost.abort(this.#terms.lost(why));
-  }
-
-  async #renewUntilLost() {
-    while (this.held) {
-      const pause = this.#countsFrom + this.#fifth - now();
-      if (pause > 0) {
-        // Timers stand still while the machine is suspended.
-        await sleep(Math.min(pause, 1000), undefined, { signal: this.signal });
-        continue;
-      }
-      const { response: isAlive, sent } = await this.#repeat(this.#terms.renew, this.#usableUntil(), this.signal);
-      if (!isAlive) this.#lose(this.#terms.whyNotRenewed);
-      if (!this.held) return;
-      this.#countsFrom = sent;
-    }
+  /** Stops the renewals, and leaves the end of the lease to others. */
+  detach(): void {
+    if (this.#ended) return;
+    this.#ended = Promise.resolve();
+    this.#connection.leases.delete(this);
+    this.lose('it was detached');
   }
 
   async #sendEnd() {
     try {
-      await this.#repeat(this.#terms.end, now() + Math.min(5 * this.#fifth, this.#connection.timeoutMs));
+      await this.#repeat(this.terms.end, now() + Math.min(5 * this.fifth, this.#connection.timeoutMs));
     } catch (error) {
       // The lease will expire, so the caller has nothing to do about a failure.
       if (!(error instanceof AittaError)) throw error;
@@ -116,7 +133,7 @@ export class Renewal {
     for (;;) {
       const sent = now();
       try {
-        const timeoutMs = Math.ceil(Math.min(this.#fifth, deadline - sent));
+        const timeoutMs = Math.ceil(Math.min(this.fifth, deadline - sent));
         return { response: await attempt({ signal, timeoutMs, purpose: 'locks' }), sent };
       } catch (error) {
         if (!(error instanceof UnavailableError) || now() + 50 >= deadline) throw error;

@@ -51,15 +51,23 @@ export function deletedRange(given: unknown, name: string): ReturnType<typeof ke
 function lease(given: unknown, name: string): string {
   if (given instanceof KeyLease) return given.id;
   if (typeof given !== 'string') throw check.wrongType(given, name, 'a KeyLease from table.lease, or its id');
-  return check.nonEmpty(check.text)(given, name);
+  return leaseId(given, name);
 }
+
+/** Rejects options that both name a lease and keep the key's. */
+function oneLease<Options extends { lease?: string; keepLease?: boolean }>(checked: Options): Options {
+  if (checked.keepLease && checked.lease) throw new TypeError('give either lease or keepLease');
+  return checked;
+}
+
+export const leaseId = check.nonEmpty(check.text);
 
 const rangeCondition = variant<DeepPartial<RangeCondition>>({
   empty: object({ range: givenRange, empty: check.boolean }),
   digest: object({ range: givenRange, digest: check.opaque }),
 });
 
-function compare(given: unknown, name: string): DeepPartial<Compare> {
+export function compare(given: unknown, name: string): DeepPartial<Compare> {
   if ('range' in check.properties(given, name)) return { rangeCondition: rangeCondition(given, name) };
   const { key, ...rest } = check.properties(given, name);
   return { key: bytes(key, 'key'), condition: condition(rest, name) };
@@ -71,9 +79,10 @@ function converted<From, To>(from: check.Check<From>, convert: (checked: From) =
 
 const operation = variant<DeepPartial<TransactionOperation>>({
   get: converted(object({ get: bytes }), (op) => ({ get: { key: op.get } })),
-  set: converted(object({ set: bytes, value: bytes, ttlMs: optional(millis), lease: optional(lease) }), (op) => ({
-    set: { key: op.set, value: op.value, timeToLiveMillis: op.ttlMs, lease: op.lease },
-  })),
+  set: converted(
+    object({ set: bytes, value: bytes, ttlMs: optional(millis), lease: optional(lease), keepLease: optional(check.boolean) }),
+    ({ set: key, ttlMs: timeToLiveMillis, ...rest }) => ({ set: { key, timeToLiveMillis, ...oneLease(rest) } }),
+  ),
   delete: converted(object({ delete: bytes }), (op) => ({ delete: { key: op.delete } })),
   append: converted(object({ append: bytes, value: bytes }), (op) => ({ append: { key: op.append, value: op.value } })),
   increment: converted(object({ increment: bytes, amount: optional(check.int64) }), (op) => ({ increment: { key: op.increment, amount: op.amount ?? 1n } })),
@@ -115,13 +124,17 @@ export const command = check.array((given, name) => {
 
 const WRITE = { signal, requestId: check.nonEmpty(check.text) };
 const CONDITIONAL = { ...WRITE, onlyIf: condition, returnPrevious: check.boolean };
+const SET = { ttlMs: millis, lease, keepLease: check.boolean };
 const ORDERED = { ...RANGE, reverse: check.boolean, keysOnly: check.boolean };
 const SCAN = { ...ORDERED, signal, ordered: check.boolean, relaxed: check.boolean };
+
+const anySetOptions = options({ ...CONDITIONAL, ...SET });
+const anyBufferedSetOptions = options(SET);
 
 export const writeOptions = options(WRITE);
 export const ttlOptions = options({ ...WRITE, ttlMs: millis });
 export const multiSetOptions = options({ ...WRITE, ttlMs: millis, lease });
-export const setOptions = options({ ...CONDITIONAL, ttlMs: millis, lease });
+export const setOptions = (given: unknown) => oneLease(anySetOptions(given));
 export const deleteOptions = options(CONDITIONAL);
 export const countOptions = options({ ...RANGE, signal, exact: check.boolean });
 export const scanOptions = options({ ...SCAN, limit: check.uint64, pageSize: positive });
@@ -129,7 +142,7 @@ export const pageOptions = options({ ...SCAN, limit: positive, cursor: check.opa
 export const snapshotOptions = options({ prefix: RANGE.prefix, tag: RANGE.tag, signal, lifetimeMs: check.positiveMillis });
 
 // For the methods of a TransactionContext, whose signal is that of `transact`.
-export const bufferedSetOptions = options({ ttlMs: millis, lease });
+export const bufferedSetOptions = (given: unknown) => oneLease(anyBufferedSetOptions(given));
 export const bufferedScanOptions = options({ ...ORDERED, limit: check.uint64 });
 
 const rangeOptions = options({ ...RANGE, ...WRITE });

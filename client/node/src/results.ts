@@ -15,8 +15,12 @@ export function ttl(remainingMillis: bigint | undefined): { ttlMs?: number } {
   return remainingMillis === undefined ? {} : { ttlMs: Number(remainingMillis) };
 }
 
-export function value(found: { value: Buffer; version: bigint; remainingMillis?: bigint }): Value {
-  return { value: found.value, version: found.version, ...ttl(found.remainingMillis) };
+export function lease(id: string | undefined): { lease?: string } {
+  return id ? { lease: id } : {};
+}
+
+export function value(found: { value: Buffer; version: bigint; remainingMillis?: bigint; lease?: string }): Value {
+  return { value: found.value, version: found.version, ...ttl(found.remainingMillis), ...lease(found.lease) };
 }
 
 export function entry(found: ScanEntry): Entry {

@@ -18,12 +18,17 @@ export interface SnapshotOptions extends Pick<KeyRange, 'prefix' | 'tag'>, CallO
 
 const CLOSE_TIMEOUT_MS = 5_000;
 
+/** The snapshot and its watch token, each in base64url. */
+const TOKEN = /^([\w-]+)\.([\w-]+)$/;
+
+type Taken = Pick<TakeSnapshotResponse, 'snapshot' | 'watchToken'>;
+
 const watchOptions = check.options(WATCHED);
 
 /** One state of a table. When it is gone, reads are rejected with SNAPSHOT_EXPIRED. */
 export class Snapshot extends Reader {
   readonly #scope: TableScope;
-  readonly #taken: TakeSnapshotResponse;
+  readonly #taken: Taken;
   #closed?: Promise<void>;
 
   /** @internal */
@@ -40,10 +45,29 @@ export class Snapshot extends Reader {
     }
   }
 
-  private constructor(scope: TableScope, taken: TakeSnapshotResponse) {
+  /** @internal */
+  static open(scope: TableScope, token: string): Snapshot {
+    const parts = TOKEN.exec(check.text(token, 'the token'))?.slice(1);
+    if (!parts || parts.some((part) => part.length % 4 === 1)) throw new RangeError('this is not the token of a snapshot');
+    const [snapshot, watchToken] = parts.map((part) => Buffer.from(part, 'base64url'));
+    return new Snapshot(scope.withReading({ snapshot }), { snapshot, watchToken });
+  }
+
+  private constructor(scope: TableScope, taken: Taken) {
     super(scope);
     this.#scope = scope;
     this.#taken = taken;
+  }
+
+  /** For `Table.openSnapshot`, in any process and any of Aitta's clients. It is safe in a URL. */
+  get token(): string {
+    return `${this.#taken.snapshot.toString('base64url')}.${this.#taken.watchToken.toString('base64url')}`;
+  }
+
+  /** Returns the token. `close` then does nothing, so the snapshot stays open until its lifetime is over or another process closes it. */
+  detach(): string {
+    this.#closed ??= Promise.resolve();
+    return this.token;
   }
 
   /** Watches exactly the changes after the snapshot. That also works once the snapshot is closed. */

@@ -2,10 +2,11 @@ import { Kv } from './api.js';
 import * as check from './checks.js';
 import { RedisError } from './errors.js';
 import type { PreviousValue } from './generated/aitta/v1/kv.js';
-import { KeyLease } from './lease.js';
+import { KeyLease, leaseOptions, type LeaseOptions } from './lease.js';
 import { Election, Lease, lockOptions, type LockOptions } from './lock.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
 import { Reader } from './reader.js';
+import { Registration, type RegisterOptions } from './registration.js';
 import * as requests from './requests.js';
 import * as results from './results.js';
 import { keyOfTransaction } from './routes.js';
@@ -30,8 +31,8 @@ export class Table extends Reader {
 
   async set(key: Data, value: Data, options?: SetOptions): Promise<SetResult> {
     const checked = requests.setOptions(options);
-    const { ttlMs: timeToLiveMillis, lease, onlyIf: condition, returnPrevious } = checked;
-    const request = { key: check.bytes(key, 'the key'), value: check.bytes(value, 'the value'), timeToLiveMillis, lease, condition, returnPrevious };
+    const { ttlMs: timeToLiveMillis, lease, keepLease, onlyIf: condition, returnPrevious } = checked;
+    const request = { key: check.bytes(key, 'the key'), value: check.bytes(value, 'the value'), timeToLiveMillis, lease, keepLease, condition, returnPrevious };
     const { applied, version, previous } = await this.#scope.write(Kv.set, request.key, request, checked);
     return returnPrevious ? { applied, version, previous: previousValue(previous) } : { applied, version };
   }
@@ -141,6 +142,15 @@ export class Table extends Reader {
     return Snapshot.take(this.#scope, options);
   }
 
+  /**
+   * The snapshot that has this `Snapshot.token`. Closing it closes it for everybody. This sends nothing: if the snapshot is gone,
+   * the first read is rejected with SNAPSHOT_EXPIRED.
+   */
+  openSnapshot(token: string): Snapshot {
+    if (arguments.length > 1) throw new TypeError('openSnapshot takes only a token');
+    return Snapshot.open(this.#scope, token);
+  }
+
   /** Watches a key, a prefix or else the whole table. Every write after the promise has resolved appears in the watch. */
   async watch(options?: WatchOptions): Promise<Watch> {
     check.oneArgument(arguments.length);
@@ -164,8 +174,33 @@ export class Table extends Reader {
    *
    * @param durationMs for how long the keys outlive a crashed holder: 1,000 to 86,400,000
    */
-  async lease(durationMs = 10_000, options?: CallOptions): Promise<KeyLease> {
-    return KeyLease.grant(this.#scope.connection, this.name, check.millis(durationMs, 'durationMs'), check.callOptions(options).signal);
+  async lease(durationMs = 10_000, options?: LeaseOptions): Promise<KeyLease> {
+    return KeyLease.grant(this.#scope.connection, this.name, durationMs, leaseOptions(options));
+  }
+
+  /** Returns the id of a lease that nothing renews, unless somebody takes it over. See `lease`. */
+  async grantLease(durationMs = 10_000, options?: LeaseOptions): Promise<string> {
+    return (await this.lease(durationMs, options)).detach();
+  }
+
+  /** Like `lease`, for the id of an existing lease of the same user. Throws NotFoundError if that has ended. */
+  async takeOverLease(id: string, options?: CallOptions): Promise<KeyLease> {
+    return KeyLease.takeOver(this.#scope.connection, this.name, requests.leaseId(id, "the lease's id"), check.callOptions(options).signal);
+  }
+
+  /** Ends the lease with this id, which must be of the same user, and removes its keys. It may have ended already. */
+  async revokeLease(id: string, options?: CallOptions): Promise<void> {
+    const request = { table: this.name, lease: requests.leaseId(id, "the lease's id") };
+    await this.#scope.connection.call(Kv.revokeLease, request, { ...check.callOptions(options), purpose: 'locks' });
+  }
+
+  /**
+   * Keeps a key in the table until the registration is closed. Resolves when the key is written under a lease. See `lease`.
+   *
+   * Whenever the lease is lost, the client takes a new one and writes the key again, with up to 5 s between its attempts.
+   */
+  async register(key: Data, value: Data, durationMs = 10_000, options?: RegisterOptions): Promise<Registration> {
+    return Registration.open(this.#scope, check.copiedBytes(key, 'the key'), check.copiedBytes(value, 'the value'), durationMs, options);
   }
 
   /** Waits for a lock. Locks are granted in the order of arrival, and are not reentrant. */

@@ -2,15 +2,16 @@
 import { Kv } from './api.js';
 import { Backoff } from './backoff.js';
 import * as check from './checks.js';
-import { BatchError, ClosedError, ConflictError, OutcomeUnknownError, RejectedError, UnavailableError } from './errors.js';
+import { BatchError, ClosedError, ConflictError, LockLostError, OutcomeUnknownError, RejectedError, UnavailableError } from './errors.js';
 import { ReadConsistency, type Compare, type DeepPartial, type ScanResponse } from './generated/aitta/v1/kv.js';
+import { Lease } from './lock.js';
 import { Reader } from './reader.js';
 import * as requests from './requests.js';
 import * as results from './results.js';
 import { keyOfRange, keyOfTransaction } from './routes.js';
 import type { TableScope } from './scope.js';
-import type { CallOptions, Data, Entry, KeyRange, LeaseOption, OrderedReadOptions, TtlOption, Value } from './types.js';
-import { mapKey, WriteBuffer } from './write-buffer.js';
+import type { CallOptions, Data, Entry, KeepLeaseOption, KeyRange, LeaseOption, OrderedReadOptions, TtlOption, Value } from './types.js';
+import { incremented, mapKey, WriteBuffer } from './write-buffer.js';
 
 export interface TransactOptions extends CallOptions {
   /** The time after which a conflict throws ConflictError. By default the client's `timeoutMs`. */
@@ -46,6 +47,7 @@ export class TransactionContext {
   /** For each key that was read, and each version that it had. */
   readonly #versions = new Map<string, DeepPartial<Compare>>();
   readonly #pages: DeepPartial<Compare>[] = [];
+  readonly #locks: Lease[] = [];
   #hasEnded = false;
 
   /** @internal */
@@ -57,8 +59,10 @@ export class TransactionContext {
     const backoff = new Backoff(Number(timeoutMs), connection.lifetime, signal, AFTER_CONFLICTS);
     for (let attempts = 1; ; attempts++) {
       connection.lifetime.throwIfAborted(signal);
-      const committed = await new TransactionContext(scope, signal).#attempt(body);
+      const transaction = new TransactionContext(scope, signal);
+      const committed = await transaction.#attempt(body);
       if (committed) return committed.result;
+      await transaction.#checkLocks();
       if (!(await backoff.pause())) {
         throw new ConflictError(
           `the transaction was not committed in ${timeoutMs} ms: in each of ${attempts} attempts, another write has changed what it had read. ` +
@@ -79,9 +83,9 @@ export class TransactionContext {
   async get(key: Data): Promise<Value | null> {
     this.#checkCall(arguments.length);
     const wanted = check.copiedBytes(key, 'the key');
-    if (this.#writes.covers(wanted)) return copyOf(this.#writes.entry(wanted));
-    if (!this.#values.has(mapKey(wanted))) await this.#fetch(wanted);
-    return copyOf(this.#values.get(mapKey(wanted)));
+    const found = await this.#read(wanted, this.#writes);
+    this.#writes.noteRead(wanted, found);
+    return found;
   }
 
   /** Like `get` for each key, in one call. */
@@ -118,10 +122,28 @@ export class TransactionContext {
     return count;
   }
 
-  set(key: Data, value: Data, options?: TtlOption & LeaseOption): void {
+  /** A key that the function has read with a lease keeps it, unless the options have a `lease`, or `keepLease: false`. */
+  set(key: Data, value: Data, options?: TtlOption & LeaseOption & KeepLeaseOption): void {
     this.#checkCall();
-    const { ttlMs: timeToLiveMillis, lease } = requests.bufferedSetOptions(options);
-    this.#writes.write({ key: check.copiedBytes(key, 'the key'), set: { value: check.copiedBytes(value, 'the value'), timeToLiveMillis, lease } });
+    const written = check.copiedBytes(key, 'the key');
+    const { ttlMs: timeToLiveMillis, lease, keepLease = !lease && this.#writes.keepsLease(written) } = requests.bufferedSetOptions(options);
+    this.#writes.write({ key: written, set: { value: check.copiedBytes(value, 'the value'), timeToLiveMillis, lease, keepLease } });
+  }
+
+  /** Adds to a number at the commit. A missing key counts as 0. This causes no conflict, unless the function also reads the key. */
+  increment(key: Data, amount: number | bigint = 1): void {
+    this.#checkCall();
+    if (arguments.length > 2) throw new TypeError('in a transaction, increment takes no options');
+    this.#writes.increment(check.copiedBytes(key, 'the key'), check.int64(amount, 'the amount'));
+  }
+
+  /** Commits only while this lock of the same table is held. Otherwise `transact` throws LockLostError. */
+  require(lock: Lease): void {
+    this.#checkCall(arguments.length);
+    if (!(lock instanceof Lease)) throw check.wrongType(lock, 'the lock', 'a Lease from table.lock or election.campaign');
+    const { table } = lock.names;
+    if (table !== this.#scope.table) throw new RangeError(`the lock is in the table '${table}', but the transaction is in '${this.#scope.table}'`);
+    this.#locks.push(lock);
   }
 
   delete(key: Data): void {
@@ -139,6 +161,13 @@ export class TransactionContext {
   #checkCall(argumentCount = 0): void {
     if (this.#hasEnded) throw new ClosedError("the transaction's function has ended; await all reads and scans inside it, and return plain values");
     if (argumentCount > 1) throw new TypeError("in a transaction, this method takes one argument, and none of the table's options for a call");
+  }
+
+  async #read(key: Buffer, writes: WriteBuffer): Promise<Value | null> {
+    const [amount, isCovered] = [writes.incrementOf(key), writes.covers(key)];
+    if (!isCovered && !this.#values.has(mapKey(key))) await this.#fetch(key);
+    const found = copyOf(isCovered ? writes.entry(key) : this.#values.get(mapKey(key)));
+    return amount === undefined ? found : incremented(found, amount);
   }
 
   async #fetch(key: Buffer): Promise<void> {
@@ -166,6 +195,12 @@ export class TransactionContext {
   }
 
   async *#merge({ reverse = false, keysOnly, ...range }: ScanArguments, writes: WriteBuffer, remaining: number, pageSize: number): AsyncGenerator<Entry, void> {
+    // In this copy of the buffer, each increment becomes a set of its result.
+    for (const key of writes.incrementedKeys) {
+      this.#checkCall();
+      const { value, ttlMs = 0, lease } = (await this.#read(key, writes))!;
+      writes.write({ key, set: { value, timeToLiveMillis: BigInt(ttlMs), lease } });
+    }
     // Both have their next entry last.
     const own = reverse ? writes.entries(keysOnly) : writes.entries(keysOnly).reverse();
     let stored: Entry[] = [];
@@ -189,6 +224,7 @@ export class TransactionContext {
       const next = !nextStored || (nextOwn && nextOwn.key.compare(nextStored.key) < 0 !== reverse) ? own.pop() : stored.pop();
       if (!next) return;
       remaining--;
+      this.#writes.noteRead(next.key, next);
       yield next;
     }
   }
@@ -207,14 +243,24 @@ export class TransactionContext {
   }
 
   #compares(): DeepPartial<Compare>[] {
-    return [...this.#versions.values(), ...this.#pages];
+    return [...this.#versions.values(), ...this.#pages, ...this.#locks.map(ifHeld)];
   }
 
   /** Whether all reads are still valid. One strong read of one key is atomic by itself. */
   async #validate(): Promise<boolean> {
-    if (this.#versions.size <= 1 && this.#pages.length === 0) return true;
-    const request = { compares: this.#compares() };
-    return (await this.#scope.read(VALIDATION, keyOfTransaction(request), request, this.#options)).succeeded;
+    if (this.#versions.size <= 1 && this.#pages.length === 0 && this.#locks.length === 0) return true;
+    return this.#hold(this.#compares());
+  }
+
+  async #hold(compares: DeepPartial<Compare>[]): Promise<boolean> {
+    return (await this.#scope.read(VALIDATION, keyOfTransaction({ compares }), { compares }, this.#options)).succeeded;
+  }
+
+  /** A lost lock looks like a conflict, but another run would not help. */
+  async #checkLocks(): Promise<void> {
+    for (const lock of this.#locks) {
+      if (!(await this.#hold([ifHeld(lock)]))) throw new LockLostError(`the transaction was not committed, because the lock '${lock.names.key}' is no longer held`);
+    }
   }
 
   async #commit(): Promise<boolean> {
@@ -230,8 +276,12 @@ export class TransactionContext {
   }
 }
 
+function ifHeld(lock: Lease): DeepPartial<Compare> {
+  return requests.compare(lock.ifHeld, 'ifHeld');
+}
+
 /** The function may change the Buffer of a result, and the next read must not show that. */
 function copyOf(found?: Value | null): Value | null {
   if (!found) return null;
-  return { value: Buffer.from(found.value), version: found.version, ...(found.ttlMs !== undefined && { ttlMs: found.ttlMs }) };
+  return { value: Buffer.from(found.value), version: found.version, ...(found.ttlMs !== undefined && { ttlMs: found.ttlMs }), ...results.lease(found.lease) };
 }

@@ -24,13 +24,21 @@ export interface LeaseOption {
   lease?: KeyLease | string;
 }
 
+export interface KeepLeaseOption {
+  /**
+   * In place of `lease`: the key keeps the lease that it has. Otherwise a write without `lease` detaches the key from its lease.
+   * In `transact`, this is true by default for a key that the function has read with a lease.
+   */
+  keepLease?: boolean;
+}
+
 export interface DeleteOptions extends WriteOptions {
   onlyIf?: Condition;
   /** Whether the result has the key's `previous` value, also if the condition did not hold. */
   returnPrevious?: boolean;
 }
 
-export interface SetOptions extends DeleteOptions, TtlOption, LeaseOption {}
+export interface SetOptions extends DeleteOptions, TtlOption, LeaseOption, KeepLeaseOption {}
 
 export interface SetResult {
   /** Whether the condition held. */
@@ -55,8 +63,10 @@ export interface Value {
   value: Buffer;
   /** Grows with every write of the key. */
   version: bigint;
-  /** The remaining time to live. Absent if the key never expires. */
+  /** The remaining time to live. Absent if the key has none. */
   ttlMs?: number;
+  /** The id of the lease with which the key will vanish. Absent if it has none, and in the `previous` value of a write. */
+  lease?: string;
 }
 
 export interface Entry extends Value {
@@ -137,7 +147,7 @@ export type RangeCompare = { range: KeyRange } & ({ empty: boolean } | { digest:
 
 export type Operation =
   | { get: Data }
-  | ({ set: Data; value: Data } & TtlOption & LeaseOption)
+  | ({ set: Data; value: Data } & TtlOption & LeaseOption & KeepLeaseOption)
   | { delete: Data }
   | { append: Data; value: Data }
   | { increment: Data; amount?: number | bigint }

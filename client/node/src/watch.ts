@@ -27,6 +27,8 @@ export interface WatchEvent {
   timestamp: Date;
   /** The next event belongs to the same transaction, script or command, in the same partition. */
   continues: boolean;
+  /** For 'delete': the key has gone with its lease, which was revoked or has run out. */
+  leaseEnded: boolean;
   /** If the table has the option `previousValues`: the string that the change has replaced or removed. Its `value` is null if it was too large. */
   previous?: { value: Buffer | null; version: bigint };
   /** For 'listed': as in an `Entry`. */
@@ -237,8 +239,8 @@ export class Duplicates {
 
 function watchEvent(event: Event): WatchEvent {
   const kind = enumName(Event_Kind, event.kind) as WatchEvent['kind'];
-  const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields, previous, continues } = event;
-  const result: WatchEvent = { kind, key, value, version: event.version, timestamp: new Date(Number(event.timestampMillis)), continues };
+  const { key, value, to, firstSlot, lastSlot, command, fields, hasMoreFields, previous, continues, leaseEnded } = event;
+  const result: WatchEvent = { kind, key, value, version: event.version, timestamp: new Date(Number(event.timestampMillis)), continues, leaseEnded };
   if (previous) result.previous = { value: previous.isOmitted ? null : previous.value, version: previous.version };
   if (kind === 'listed') result.type = enumName(ValueType, event.type);
   if (event.expiresAtMillis !== undefined) result.expiresAt = new Date(Math.min(Number(event.expiresAtMillis), MAX_DATE_MS));

@@ -10,6 +10,7 @@ from ._sync.lease import KeyLease
 from ._sync.lock import Election, Leaders, Lease
 from ._sync.mirror import Mirror
 from ._sync.reader import Scan
+from ._sync.registration import Registration
 from ._sync.snapshot import Snapshot
 from ._sync.table import Table
 from ._sync.transaction import TransactionContext
@@ -20,6 +21,7 @@ from .errors import (
     BatchError,
     ClosedError,
     ConflictError,
+    LockLostError,
     LockTimeoutError,
     NotFoundError,
     OutcomeUnknownError,
@@ -43,11 +45,13 @@ __all__ = [
     "KeyLease",
     "Leaders",
     "Lease",
+    "LockLostError",
     "LockTimeoutError",
     "Mirror",
     "NotFoundError",
     "OutcomeUnknownError",
     "RedisError",
+    "Registration",
     "RejectedError",
     "Scan",
     "Snapshot",

@@ -88,6 +88,12 @@ def lease_id(lease: Attachable | str | None) -> str:
     return lease if isinstance(lease, str) else lease.id
 
 
+def keeps_lease(keep_lease: bool, lease: Attachable | str | None) -> bool:
+    if flag("keep_lease", keep_lease) and lease is not None:
+        raise ValueError("give either lease or keep_lease")
+    return bool(keep_lease)
+
+
 def key_range(prefix: Data, tag: Data | None, start: Data, end: Data | None) -> KeyRange:
     def bound(name: str, value: Data | None) -> bytes:
         if value is not None and not encode(value):

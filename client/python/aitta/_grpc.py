@@ -6,6 +6,8 @@ process's children hang.
 
 import base64
 import os
+import re
+import socket
 import threading
 from collections import deque
 from contextlib import suppress
@@ -97,6 +99,7 @@ class Connection:
         self.closed_because: str | None = None
         self.draining_because: str | None = None
         self._pid = os.getpid()
+        self._process = re.sub("[^!-~]", "?", f"{self._pid}@{socket.gethostname()}").encode()
         self._changed = changed
         self._capacity = 0
         self._calls: dict[int, Call] = {}
@@ -149,6 +152,7 @@ class Connection:
     def start(self, call: Call, path: bytes, authorization: bytes | None, timeout: float | None) -> bool:
         """Returns false, and sends nothing, if the connection has no room."""
         headers = [*self._pseudo_headers, (b":path", path), (b"te", b"trailers"), (b"content-type", b"application/grpc")]
+        headers.append((b"aitta-process", self._process))
         if timeout is not None:
             # Rounded down, so that the node reports why the time has run out, and so that the header mostly repeats.
             millis = int(min(timeout, 86_400) * 10) * 100 if timeout > 2 else max(1, int(timeout * 1000))

@@ -5,9 +5,23 @@ from ._aio.lease import KeyLease
 from ._aio.lock import Election, Leaders, Lease
 from ._aio.mirror import Mirror
 from ._aio.reader import Scan
+from ._aio.registration import Registration
 from ._aio.snapshot import Snapshot
 from ._aio.table import Table
 from ._aio.transaction import TransactionContext
 from ._aio.watch import Watch
 
-__all__ = ["Client", "Election", "KeyLease", "Leaders", "Lease", "Mirror", "Scan", "Snapshot", "Table", "TransactionContext", "Watch"]
+__all__ = [
+    "Client",
+    "Election",
+    "KeyLease",
+    "Leaders",
+    "Lease",
+    "Mirror",
+    "Registration",
+    "Scan",
+    "Snapshot",
+    "Table",
+    "TransactionContext",
+    "Watch",
+]

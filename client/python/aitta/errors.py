@@ -55,5 +55,9 @@ class LockTimeoutError(AittaError):
     """The lock was not granted within the time to wait."""
 
 
+class LockLostError(AittaError):
+    """`transact` has not committed, because a lock that it requires is no longer held. Nothing has happened."""
+
+
 class ClosedError(AittaError):
     """The client was closed, or a `TransactionContext` was used after its function ended. A write that was in flight may have happened."""

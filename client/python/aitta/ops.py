@@ -1,6 +1,6 @@
 """The compares and operations of `Table.transaction`. Ranges are given as in `Table.scan`."""
 
-from ._arguments import Attachable, Data, encode, flag, integer, key_range, lease_id, millis, time_to_live
+from ._arguments import Attachable, Data, encode, flag, integer, keeps_lease, key_range, lease_id, millis, time_to_live
 from .v1.kv_pb2 import Compare, Condition, RangeCondition
 from .v1.kv_pb2 import TransactionOperation as Operation
 
@@ -33,8 +33,10 @@ def get(key: Data) -> Operation:
     return Operation(get=Operation.Get(key=encode(key)))
 
 
-def set(key: Data, value: Data, *, ttl: float | None = None, lease: Attachable | str | None = None) -> Operation:
-    return Operation(set=Operation.Set(key=encode(key), value=encode(value), time_to_live_millis=time_to_live(ttl), lease=lease_id(lease)))
+def set(key: Data, value: Data, *, ttl: float | None = None, lease: Attachable | str | None = None, keep_lease: bool = False) -> Operation:
+    write = Operation.Set(key=encode(key), value=encode(value), time_to_live_millis=time_to_live(ttl))
+    write.lease, write.keep_lease = lease_id(lease), keeps_lease(keep_lease, lease)
+    return Operation(set=write)
 
 
 def delete(key: Data) -> Operation:

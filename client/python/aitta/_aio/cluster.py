@@ -17,6 +17,7 @@ from ..errors import ClosedError
 from ..v1.admin_pb2 import GetTopologyRequest
 from .node import Attempt, Node, Purpose
 from .nodes import Nodes
+from .renewer import Renewer
 
 _log = logging.getLogger("aitta")
 
@@ -25,7 +26,7 @@ _MIN_REFRESH = 1.0
 _MAX_REFRESH = 30.0
 # The nodes remember a request id for 10 minutes. A write is repeated only well within that time.
 _REPEAT_WRITES_FOR = 300.0
-_LEASE_METHODS = {"Renew", "Release", "GrantLease", "KeepAlive", "RevokeLease"}
+_LEASE_METHODS = {"Renew", "RenewAll", "Release", "GrantLease", "KeepAlive", "RevokeLease"}
 
 
 @dataclass
@@ -50,6 +51,7 @@ class Cluster:
         self.nodes = Nodes(network)
         # For each lease, the function that ends it.
         self.leases: set[Callable[[], Awaitable[None]]] = set()
+        self.renewer = Renewer(self)
         self.closed = runtime.Event()
         # Begins the ids of all claims, so that the nodes can skip all waiters of a frozen process at once.
         self.claim_prefix = secrets.token_hex(8) + "_"
@@ -66,9 +68,12 @@ class Cluster:
             raise ClosedError("the client is closed", "CLIENT_CLOSED")
 
     async def close(self) -> None:
+        deadline = now() + self.timeout
         try:
             for end in list(self.leases):
-                await end()
+                # While no node responds, each of thousands of leases would wait for its own timeout. The rest expire.
+                if now() < deadline:
+                    await end()
         finally:
             self.closed.set()
             self.nodes.close()

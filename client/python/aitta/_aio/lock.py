@@ -42,7 +42,7 @@ class Lease(Renewed):
     """A lock that is held, by the five steps in lock.proto. After a fork, only the parent holds it.
 
     token: the fencing token, which is higher than that of every earlier holder.
-    if_held: a compare for `Table.transaction`, which holds while this lease has the lock.
+    if_held: a compare for `Table.transaction`, which holds while this lease has the lock. See also `TransactionContext.require`.
     lost: an event that is set when the lock is lost or released, before anybody else can acquire the lock.
     """
 
@@ -54,11 +54,14 @@ class Lease(Renewed):
         claim.MergeFrom(terms)
         self._names: dict[str, Any] = {"table": table, "key": key, "claim": claim}
         self._waiting = Stream(lambda: cluster, "Acquire", self._acquire_request, key, may_end=deadline < math.inf)
-        super().__init__(cluster, f"The lock {key!r}", claim.lease_millis, key)
+        super().__init__(cluster, f"The lock {key!r}", table, claim.lease_millis, key)
 
     async def release(self) -> None:
         """Releases the lock before the end of its block. If no node can be reached, the lease expires by itself."""
         await self._end()
+
+    def _add_to(self, request: locking.RenewAllRequest) -> None:
+        request.locks.add(key=self._key, claim=self._names["claim"])
 
     async def _send_renewal(self, limit: float) -> bool:
         return bool((await self._renew(limit)).held)
@@ -102,7 +105,7 @@ class Lease(Renewed):
             if not renewal.held:
                 return False
             self.token, self._counts_from = renewal.token, self._sent
-        runtime.spawn(self._keep_renewing)
+        self._cluster.renewer.add(self)
         return True
 
     async def _renew(self, limit: float) -> Any:

@@ -38,7 +38,7 @@ class Reader:
         return response
 
     async def get(self, key: Data) -> kv.GetResponse | None:
-        """The key's `value`, `version` and `remaining_millis`; None if the key is missing."""
+        """The key's `value`, `version`, `remaining_millis`, and the id of its `lease` or ""; None if the key is missing."""
         response: kv.GetResponse = await self._call("Get", kv.GetRequest(key=encode(key), **self._reading))
         return response if response.found else None
 
@@ -46,7 +46,7 @@ class Reader:
         return bool((await self._call("Exists", kv.ExistsRequest(key=encode(key), **self._reading))).found)
 
     async def time_to_live(self, key: Data) -> float | None:
-        """The remaining seconds. math.inf if the key never expires, and None if it is missing."""
+        """The remaining seconds. math.inf if the key has no time to live, and None if it is missing."""
         response: kv.TimeToLiveResponse = await self._call("TimeToLive", kv.TimeToLiveRequest(key=encode(key), **self._reading))
         if not response.found:
             return None

@@ -8,6 +8,7 @@ from typing import Any
 from .. import _aio_runtime as runtime
 from .._retries import now
 from ..errors import AittaError, ClosedError
+from ..v1 import lock_pb2 as locking
 from .cluster import Cluster
 
 _log = logging.getLogger("aitta")
@@ -20,14 +21,16 @@ class Renewed(ABC):
     """A lease that is renewed after each fifth of its duration, and counts as lost after four fifths without a renewal.
 
     name: begins the log's sentences.
-    key: the key whose primary should get the calls.
+    key: the key of a lock, whose primary should get the calls.
     """
 
-    def __init__(self, cluster: Cluster, name: str, lease_millis: int, key: bytes | None) -> None:
+    def __init__(self, cluster: Cluster, name: str, table: str, lease_millis: int, key: bytes | None) -> None:
         self.lost = runtime.Event()
-        self._cluster, self._name, self._key = cluster, name, key
+        self._cluster, self._name, self._table, self._key = cluster, name, table, key
         self._fifth = lease_millis / 5000
         self._counts_from = self._sent = now()
+        # Why the last renewal has failed.
+        self._problem = ""
         self._ended: runtime.Event | None = None
         cluster.leases.add(self._end)
         # The first renewal must not spend the lease on a handshake.
@@ -38,9 +41,12 @@ class Renewed(ABC):
         """Whether the lease may still be relied on. Once false, it stays false."""
         if self._cluster.is_inherited():
             return False
-        if now() >= self._usable_until():
+        if now() >= self._usable_until() or self._cluster.closed.is_set():
             self.lost.set()
         return not self.lost.is_set()
+
+    @abstractmethod
+    def _add_to(self, request: locking.RenewAllRequest) -> None: ...
 
     @abstractmethod
     async def _send_renewal(self, limit: float) -> bool:
@@ -57,26 +63,26 @@ class Renewed(ABC):
         if self.lost.is_set():
             raise ClosedError("the client is closed", "CLIENT_CLOSED")
 
-    async def _keep_renewing(self) -> None:
-        try:
-            while self.held:
-                if (pause := self._counts_from + self._fifth - now()) > 0:
-                    # Timers stand still while the machine is suspended.
-                    await self.lost.wait(min(pause, 1))
-                    continue
-                if not (await self._send_renewal(self._usable_until() - now()) and self.held):
-                    return
-                self._counts_from = self._sent
-        except AittaError as error:
-            if not self.lost.is_set() and not self._cluster.is_inherited():
-                _log.warning("%s is lost, because it was not renewed: %s", self._name, error)
-        finally:
-            self.lost.set()
+    def _lose(self) -> None:
+        if not self.lost.is_set() and not self._cluster.closed.is_set():
+            _log.warning("%s is lost, because it was not renewed: %s", self._name, self._problem or "no response has arrived in time")
+        self.lost.set()
+
+    def _let_go(self) -> None:
+        """Stops the renewals, and leaves the end of the lease to others."""
+        if self._cluster.is_inherited() or self._ended:
+            return
+        self._ended = runtime.Event()
+        self._ended.set()
+        self.lost.set()
+        self._cluster.renewer.remove(self)
+        self._cluster.leases.discard(self._end)
 
     async def _end(self) -> None:
         if self._cluster.is_inherited():
             return
         self.lost.set()
+        self._cluster.renewer.remove(self)
         if self._ended:
             await self._ended.wait(BRIEFLY)
         else:

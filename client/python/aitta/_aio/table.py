@@ -7,15 +7,30 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
 from typing import Any, TypeVar, cast
 
-from .._arguments import Data, condition, encode, encode_all, flag, integer, key_range, lease_id, millis, reading, text, time_to_live
+from .._arguments import (
+    Data,
+    condition,
+    encode,
+    encode_all,
+    flag,
+    integer,
+    keeps_lease,
+    key_range,
+    lease_id,
+    millis,
+    reading,
+    text,
+    time_to_live,
+)
 from .._results import batch_results, redis_value
 from ..v1 import kv_pb2 as kv
 from .cluster import Write
-from .lease import KeyLease, grant
+from .lease import KeyLease, grant, lease_terms, take_over
 from .lock import Election, Lease, hold
 from .mirror import Mirror, mirroring
 from .reader import Reader
-from .snapshot import Snapshot, take_snapshot
+from .registration import Registration, register
+from .snapshot import Snapshot, open_snapshot, take_snapshot
 from .transaction import TransactionContext, transact
 from .watch import Watch, watching
 
@@ -49,12 +64,14 @@ class Table(Reader):
         *,
         ttl: float | None = None,
         lease: KeyLease | str | None = None,
+        keep_lease: bool = False,
         only_if: kv.Condition | None = None,
         return_previous: bool = False,
         request_id: str | None = None,
     ) -> kv.SetResponse:
         """Returns the key's `version`, and in `applied` whether the condition held.
 
+        keep_lease: the key keeps the lease that it has. Otherwise a write without `lease` detaches the key from its lease.
         return_previous: if the key had a value, the result then has the field `previous`. Check `HasField("previous")`.
         """
         request = kv.SetRequest(
@@ -62,6 +79,7 @@ class Table(Reader):
             value=encode(value),
             time_to_live_millis=time_to_live(ttl),
             lease=lease_id(lease),
+            keep_lease=keeps_lease(keep_lease, lease),
             condition=condition(only_if),
             return_previous=flag("return_previous", return_previous),
         )
@@ -187,6 +205,13 @@ class Table(Reader):
         """
         return take_snapshot(self, lifetime, key_range(prefix, tag, b"", None))
 
+    def open_snapshot(self, token: str) -> AbstractAsyncContextManager[Snapshot]:
+        """The snapshot that has this `Snapshot.token`. The end of the block closes it for everybody, unless it is detached.
+
+        This sends nothing. If the snapshot is gone, the first read is rejected with SNAPSHOT_EXPIRED.
+        """
+        return open_snapshot(self, token)
+
     def watch(
         self, *, key: Data | None = None, prefix: Data | None = None, token: bytes = b"", list: bool = False
     ) -> AbstractAsyncContextManager[Watch]:
@@ -206,12 +231,34 @@ class Table(Reader):
         """
         return mirroring(self._cluster, self.name, encode(prefix))
 
-    def lease(self, duration: float = 10) -> AbstractAsyncContextManager[KeyLease]:
+    def lease(self, duration: float = 10, *, beside: Data | None = None, holder: str = "") -> AbstractAsyncContextManager[KeyLease]:
         """Keeps a lease alive during the block, and then revokes it, which removes the keys that were written with it.
 
         duration: the seconds for which the keys outlive a crashed holder, from 1 to 86,400.
+        beside: a key or "{TAG}". The lease is stored in its slot, which makes it faster for the keys of that slot.
+        holder: how a list of leases describes the holder.
         """
-        return grant(self._cluster, self.name, duration)
+        return grant(self._cluster, self.name, lease_terms(duration, beside, holder))
+
+    async def grant_lease(self, duration: float = 10, *, beside: Data | None = None, holder: str = "") -> str:
+        """Returns the id of a lease that nothing renews, unless somebody takes it over. See `lease`."""
+        async with self.lease(duration, beside=beside, holder=holder) as lease:
+            return lease.detach()
+
+    def take_over_lease(self, lease: str) -> AbstractAsyncContextManager[KeyLease]:
+        """Like `lease`, for the id of an existing lease of the same user. Raises NotFoundError if that has ended."""
+        return take_over(self._cluster, self.name, lease_id(text("lease", lease)))
+
+    async def revoke_lease(self, lease: str) -> None:
+        """Ends the lease with this id, which must be of the same user, and removes its keys. It may have ended already."""
+        await self._cluster().call("RevokeLease", kv.RevokeLeaseRequest(table=self.name, lease=lease_id(text("lease", lease))))
+
+    def register(self, key: Data, value: Data, duration: float = 10, *, holder: str = "") -> AbstractAsyncContextManager[Registration]:
+        """Keeps a key in the table during the block, which begins when the key is written under a lease. See `lease`.
+
+        Whenever the lease is lost, the client takes a new one and writes the key again, with up to 5 s between its attempts.
+        """
+        return register(self, lease_terms(duration, encode(key), holder), encode(value))
 
     def lock(self, name: Data, *, lease: float = 10, wait: float | None = None, holder: str = "") -> AbstractAsyncContextManager[Lease]:
         """Holds a lock during the block. Locks are granted in the order of arrival, and are not reentrant.

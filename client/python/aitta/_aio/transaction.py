@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from .. import ops
 from .._arguments import Data, encode, encode_all, flag, integer, key_range, seconds
 from .._retries import Backoff
-from .._write_buffer import WriteBuffer
-from ..errors import BatchError, ClosedError, ConflictError, OutcomeUnknownError, RejectedError, UnavailableError
+from .._write_buffer import WriteBuffer, incremented
+from ..errors import BatchError, ClosedError, ConflictError, LockLostError, OutcomeUnknownError, RejectedError, UnavailableError
 from ..v1 import kv_pb2 as kv
 from .lease import KeyLease
+from .lock import Lease
 
 if TYPE_CHECKING:
     from .table import Table
@@ -50,6 +51,7 @@ async def transact(table: Table, function: Callable[[TransactionContext], Awaita
         else:
             if await transaction._commit():
                 return result
+        await transaction._check_locks()
         if (pause := backoff.next_pause()) is None:
             break
         await table._cluster().closed.wait(pause)
@@ -65,7 +67,7 @@ def _value(found: Any) -> kv.GetResponse | None:
     if found is None:
         return None
     remaining = found.remaining_millis if found.HasField("remaining_millis") else None
-    return kv.GetResponse(found=True, value=found.value, version=found.version, remaining_millis=remaining)
+    return kv.GetResponse(found=True, value=found.value, version=found.version, remaining_millis=remaining, lease=found.lease)
 
 
 class TransactionContext:
@@ -84,16 +86,16 @@ class TransactionContext:
         # Each key that was read, with each version that it had: a dict as an ordered set.
         self._versions: dict[tuple[bytes, int], None] = {}
         self._pages: list[kv.Compare] = []
+        self._locks: list[Lease] = []
 
     async def get(self, key: Data) -> kv.GetResponse | None:
         """As `Table.get`. A key is fetched only once, so it has the same value each time."""
         self._check_running()
         key = encode(key)
-        if self._writes.covers(key):
-            return _value(self._writes.entry(key))
-        if key not in self._values:
-            await self._fetch(key)
-        return self._values[key]
+        found = await self._read(key, self._writes)
+        if found and found.lease:
+            self._writes.leases[key] = found.lease
+        return found
 
     async def multi_get(self, keys: Iterable[Data]) -> list[kv.GetResponse | None]:
         """Like `get` for each key, in one call."""
@@ -139,9 +141,29 @@ class TransactionContext:
             count += 1
         return count
 
-    def set(self, key: Data, value: Data, *, ttl: float | None = None, lease: KeyLease | str | None = None) -> None:
+    def set(
+        self, key: Data, value: Data, *, ttl: float | None = None, lease: KeyLease | str | None = None, keep_lease: bool | None = None
+    ) -> None:
+        """keep_lease: by default, a key that the function has read with a lease keeps it, unless `lease` is given. False detaches it."""
         self._check_running()
-        self._writes.write(encode(key), ops.set(key, value, ttl=ttl, lease=lease))
+        key = encode(key)
+        if keep_lease is None:
+            keep_lease = lease is None and self._writes.keeps_lease(key)
+        self._writes.write(key, ops.set(key, value, ttl=ttl, lease=lease, keep_lease=keep_lease))
+
+    def increment(self, key: Data, amount: int = 1) -> None:
+        """Adds to a number at the commit. A missing key counts as 0. This causes no conflict, unless the function also reads the key."""
+        self._check_running()
+        self._writes.increment(encode(key), integer("amount", amount))
+
+    def require(self, lock: Lease) -> None:
+        """Commits only while this lock of the same table is held. Otherwise `transact` raises LockLostError."""
+        self._check_running()
+        if not isinstance(lock, Lease):
+            raise TypeError(f"lock must be a Lease from Table.lock or Election.campaign, not {type(lock).__name__}")
+        if lock._table != self._table.name:
+            raise ValueError(f"the lock is in the table {lock._table!r}, but the transaction is in {self._table.name!r}")
+        self._locks.append(lock)
 
     def delete(self, key: Data) -> None:
         self._check_running()
@@ -155,6 +177,16 @@ class TransactionContext:
     def _check_running(self) -> None:
         if self._has_ended:
             raise ClosedError("the transaction's function has ended; finish all reads and scans inside it, and return plain values")
+
+    async def _read(self, key: bytes, writes: WriteBuffer) -> kv.GetResponse | None:
+        increment = writes.increments.get(key)
+        if writes.covers(key):
+            found = _value(writes.entry(key))
+        else:
+            if key not in self._values:
+                await self._fetch(key)
+            found = self._values[key]
+        return incremented(found, increment.increment.amount) if increment else found
 
     async def _fetch(self, key: bytes) -> None:
         try:
@@ -175,6 +207,11 @@ class TransactionContext:
             self._versions[key, found.version if found else 0] = None
 
     async def _merge(self, request: kv.ScanRequest, writes: WriteBuffer, remaining: float) -> AsyncIterator[kv.ScanEntry]:
+        # In this copy of the buffer, each increment becomes a set of its result.
+        for key in list(writes.increments):
+            self._check_running()
+            if found := await self._read(key, writes):
+                writes.write(key, ops.set(key, found.value, ttl=found.remaining_millis / 1000, lease=found.lease or None))
         own = deque(writes.entries(request.keys_only, request.reverse))
         stored: deque[kv.ScanEntry] = deque()
         request.MergeFrom(kv.ScanRequest(with_condition=True, **self._table._reading))
@@ -193,7 +230,10 @@ class TransactionContext:
             elif own or stored:
                 is_own_next = not stored or (own and (own[0].key < stored[0].key) != request.reverse)
                 remaining -= 1
-                yield (own if is_own_next else stored).popleft()
+                entry = (own if is_own_next else stored).popleft()
+                if entry.lease:
+                    self._writes.leases[entry.key] = entry.lease
+                yield entry
             else:
                 return
 
@@ -208,13 +248,22 @@ class TransactionContext:
         return result
 
     def _compares(self) -> list[kv.Compare]:
-        return [*itertools.starmap(ops.has_version, self._versions), *self._pages]
+        return [*itertools.starmap(ops.has_version, self._versions), *self._pages, *(lock.if_held for lock in self._locks)]
 
     async def _validate(self) -> bool:
         """Whether all reads are still valid. One strong read of one key is atomic by itself."""
-        if len(self._versions) <= 1 and not self._pages:
+        if len(self._versions) <= 1 and not self._pages and not self._locks:
             return True
-        return bool((await self._table._call("Transaction", kv.TransactionRequest(compares=self._compares()))).succeeded)
+        return await self._hold(self._compares())
+
+    async def _hold(self, compares: list[kv.Compare]) -> bool:
+        return bool((await self._table._call("Transaction", kv.TransactionRequest(compares=compares))).succeeded)
+
+    async def _check_locks(self) -> None:
+        """A lost lock looks like a conflict, but another run would not help."""
+        for lock in self._locks:
+            if not await self._hold([lock.if_held]):
+                raise LockLostError(f"the transaction was not committed, because the lock {lock._key!r} is no longer held")
 
     async def _commit(self) -> bool:
         if not (operations := self._writes.operations()):

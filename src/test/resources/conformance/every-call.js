@@ -48,10 +48,11 @@ await table.transact((tx) => tx.scan({ ...range, reverse: true, limit: 1 }).next
 const ranges = [{ scan: range, reverse: true, keysOnly: true, limit: 1 }, { count: range }, { deleteRange: range }];
 await table.transaction({ when: [{ range, empty: true }], then: ranges });
 
-const attached = await table.lease(ttlMs);
+const attached = await table.takeOverLease(await table.grantLease(ttlMs, { beside: 'leased', holder: 'node' }));
 await table.set('leased', '', { lease: attached });
 await table.multiSet([['leased', '']], { lease: attached });
-await table.transaction({ then: [{ set: 'leased', value: '', lease: attached }] });
+await table.transaction({ then: [{ set: 'leased', value: '', lease: attached }, { set: 'leased', value: '', keepLease: true }] });
+await table.set('leased', '', { keepLease: true });
 await attached.revoke();
 // A lease that is held after its duration has been kept alive. On a slow machine, it can be lost before that.
 for (let isHeld = false; !isHeld; ) {

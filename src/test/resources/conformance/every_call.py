@@ -41,10 +41,11 @@ with aitta.Client(sys.argv[1]) as client:
     ranges = [ops.scan(**keys, reverse=True, keys_only=True, limit=1), ops.count(**keys), ops.delete_range(**keys)]
     table.transaction(when=[ops.empty(**keys)], then=ranges)
 
-    with table.lease(600) as attached:
+    with table.take_over_lease(table.grant_lease(600, beside="leased", holder="python")) as attached:
         table.set("leased", "", lease=attached)
         table.multi_set({"leased": ""}, lease=attached)
-        table.transaction(then=[ops.set("leased", "", lease=attached)])
+        table.transaction(then=[ops.set("leased", "", lease=attached), ops.set("leased", "", keep_lease=True)])
+        table.set("leased", "", keep_lease=True)
     # A lease that is held after its duration has been kept alive. On a slow machine, it can be lost before that.
     is_lost = True
     while is_lost:

@@ -13,7 +13,7 @@ import * as grpc from '@grpc/grpc-js';
 import { connect, OutcomeUnknownError } from 'aitta-client';
 import { AdminDefinition, NodeState, Role } from './node_modules/aitta-client/dist/generated/aitta/v1/admin.js';
 import { Event_Kind, KeyError_Kind, KvDefinition, ReadConsistency } from './node_modules/aitta-client/dist/generated/aitta/v1/kv.js';
-import { LockingDefinition } from './node_modules/aitta-client/dist/generated/aitta/v1/lock.js';
+import { LockingDefinition, RenewAllResponse_Result as Result } from './node_modules/aitta-client/dist/generated/aitta/v1/lock.js';
 import { ErrorInfo } from './node_modules/aitta-client/dist/generated/google/rpc/error_details.js';
 import { Status } from './node_modules/aitta-client/dist/generated/google/rpc/status.js';
 import { slotOf } from './node_modules/aitta-client/dist/routes.js';
@@ -31,11 +31,13 @@ dns.promises.lookup = async (name) => {
 /** A node whose `handlers` respond, and that records the `requests`, `tokens` and `watches` that it gets. */
 async function startNode(t, cluster, at = '127.0.0.1:0') {
   const server = new grpc.Server();
-  const node = { requests: [], tokens: new Set(), watches: [], probes: 0, stop: () => server.forceShutdown() };
+  const node = { requests: [], tokens: new Set(), processes: new Map(), watches: [], probes: 0, stop: () => server.forceShutdown() };
   node.handlers = { getTopology: () => cluster, listNodes: () => cluster, acquire: () => ({ acquired: true, ifHeld: {} }), renew: () => ({ held: true }) };
+  node.handlers.renewAll = ({ locks }) => ({ locks: locks.map(() => Result.HELD) });
   const serve = (path, decode, respond) => {
     const handle = (call, done) => {
       call.metadata.get('authorization').forEach((token) => node.tokens.add(token));
+      node.processes.set(path.split('/').at(-1), call.metadata.get('aitta-process')[0]);
       Promise.try(respond, call.request, call.getPeer()).then((response) => done(null, Buffer.from(response)), done);
     };
     server.register(path, handle, (bytes) => bytes, decode, 'unary');
@@ -156,15 +158,48 @@ describe('a client', { concurrency: true }, () => {
     await until(t, async () => (await servedBy(table)) === learned.address);
   });
 
-  it('renews a lease on a connection without uploads, and again after an internal error', LIMIT, async (t) => {
+  it('renews a lease on a connection without uploads, and again after an internal error or an unknown result', LIMIT, async (t) => {
     const node = await startNode(t, newCluster());
-    node.handlers.renew = () => (requestsOf(node, 'renew').length > 1 ? { held: true } : fail(grpc.status.INTERNAL, 'INTERNAL'));
+    const results = [() => fail(grpc.status.INTERNAL, 'INTERNAL'), () => Result.UNSPECIFIED];
+    node.handlers.renewAll = () => ({ locks: [results.shift()?.() ?? Result.HELD] });
     const table = (await clientOf(t, node.address)).table();
     await using lease = await table.lock('l', { leaseMs: 20_000 });
     await table.set('k', Buffer.alloc(2 ** 20));
-    await until(t, () => requestsOf(node, 'renew').length > 1 || !lease.held);
+    await until(t, () => requestsOf(node, 'renewAll').length > 2 || !lease.held);
     ok(lease.held);
-    ok(requestsOf(node, 'renew').every(({ peer }) => peer !== requestsOf(node, 'set')[0].peer));
+    ok(requestsOf(node, 'renewAll').every(({ peer }) => peer !== requestsOf(node, 'set')[0].peer));
+  });
+
+  it('loses a lease whose renewals have no result', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.renewAll = () => ({ locks: [Result.UNSPECIFIED] });
+    await using lease = await (await clientOf(t, node.address)).table().lock('l', { leaseMs: 1000 });
+    await until(t, () => lease.signal.aborted);
+    ok(lease.signal.reason.message.includes('not renewed in time'));
+  });
+
+  it('renews leases and locks together, and gives each its own result', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.grantLease = ({ holder }) => ({ lease: holder });
+    node.handlers.renewAll = ({ leases, locks }) => ({
+      leases: leases.map((id) => (id === 'ended' && leases.length + locks.length === 3 ? Result.LOST : Result.HELD)),
+      locks: locks.map(() => Result.HELD),
+    });
+    const table = (await clientOf(t, node.address)).table();
+    const held = await Promise.all([table.lock('l'), table.lease(10_000, { holder: 'alive' }), table.lease(10_000, { holder: 'ended' })]);
+    await until(t, () => held[2].signal.aborted);
+    deepEqual(held.map((lease) => lease.held), [true, true, false]);
+    ok(node.processes.get('RenewAll').startsWith(`${process.pid}@`));
+  });
+
+  it('renews one by one in an older cluster', LIMIT, async (t) => {
+    const node = await startNode(t, newCluster());
+    node.handlers.renewAll = () => fail(grpc.status.UNIMPLEMENTED);
+    node.handlers.grantLease = () => ({ lease: 'id' });
+    const table = (await clientOf(t, node.address)).table();
+    const [lock, lease] = [await table.lock('l'), await table.lease()];
+    await until(t, () => requestsOf(node, 'renew').length > 0 && lease.signal.aborted);
+    deepEqual([lock.held, requestsOf(node, 'keepAlive').length], [true, 1]);
   });
 
   it('computes the slots of the test vectors', () => {
@@ -268,9 +303,10 @@ describe('a client', { concurrency: true }, () => {
   it('tells the holder of a key lease of its end', LIMIT, async (t) => {
     const node = await startNode(t, newCluster());
     node.handlers.grantLease = () => ({ lease: 'id' });
+    node.handlers.renewAll = () => ({ leases: [Result.LOST] });
     await using lease = await (await clientOf(t, node.address)).table().lease(10_000);
     await until(t, () => lease.signal.aborted);
-    deepEqual([lease.signal.reason.name, lease.held, requestsOf(node, 'keepAlive').length], ['LeaseLostError', false, 1]);
+    deepEqual([lease.signal.reason.name, lease.held, requestsOf(node, 'renewAll').length], ['LeaseLostError', false, 1]);
   });
 
   it('mirrors no part of a listing or a transaction', LIMIT, async (t) => {

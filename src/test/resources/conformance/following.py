@@ -29,19 +29,22 @@ from hyperframe import frame as frames
 
 VECTORS = json.loads(Path(__file__).with_name("routing.json").read_text(encoding="utf-8"))
 TOKEN = {"token": "secret", "allow_plaintext_credentials": True}
+HELD, LOST, UNKNOWN = "RESULT_HELD", "RESULT_LOST", "RESULT_UNSPECIFIED"
 
 
 class MockNode(grpc.GenericRpcHandler):
     """Responds to a write with its port as the version. `failures` has the status codes for the next calls of Kv and Admin.
 
-    A handler returns a response, or the ErrorInfo of an internal error. `peers` has the client's addresses, by method.
+    A handler returns a response, a status code, or the ErrorInfo of an internal error. `peers` has the client's addresses, by method.
     A watch puts its token into `tokens`, and sends the responses in `feed`. A status code with a reason there ends it.
     """
 
     def __init__(self, topology):
         self.topology, self.failures, self.requests, self.has_seen_token = topology, [], [], False
         self.handlers = {"Acquire": lambda: locking.AcquireResponse(acquired=True), "Renew": lambda: locking.RenewResponse(held=True)}
+        self.handlers["RenewAll"] = lambda: locking.RenewAllResponse(locks=[HELD])
         self.peers, self.tokens, self.feed = defaultdict(list), queue.Queue(), queue.Queue()
+        self.processes = {}
         # By default, the server closes an idle connection for its pings.
         self.server = grpc.server(ThreadPoolExecutor(4), [self], options=[("grpc.http2.max_ping_strikes", 0)])
         self.port = self.server.add_insecure_port("127.0.0.1:0")
@@ -50,6 +53,7 @@ class MockNode(grpc.GenericRpcHandler):
     def service(self, details):
         self.has_seen_token |= "authorization" in dict(details.invocation_metadata)
         method = details.method.rpartition("/")[2]
+        self.processes[method] = dict(details.invocation_metadata).get("aitta-process")
         if method == "Watch":
             return grpc.unary_stream_rpc_method_handler(self.watch, kv.WatchRequest.FromString, kv.WatchResponse.SerializeToString)
         return grpc.unary_unary_rpc_method_handler(lambda request, context: self.respond(method, request, context))
@@ -74,6 +78,8 @@ class MockNode(grpc.GenericRpcHandler):
         if method in self.handlers:
             if isinstance(response := self.handlers[method](), error_details_pb2.ErrorInfo):
                 fail(context, grpc.StatusCode.INTERNAL, response)
+            if isinstance(response, grpc.StatusCode):
+                context.abort(response, "planned")
             return response.SerializeToString()
         header = kv.ResponseHeader(epoch=self.topology.epoch, positions=[kv.Position(partition=3, index=41, table_epoch=1)])
         return (kv.SetResponse(header=header, version=self.port) if method == "Set" else kv.GetResponse()).SerializeToString()
@@ -377,16 +383,43 @@ class Following(unittest.TestCase):
         table = self.table("n1.test:1")
         with table.lock("l"):
             table.set("k", bytes(2**20))
-            self.until(lambda: node.peers["Renew"])
-        self.assertNotIn(node.peers["Set"][0], node.peers["Renew"])
+            self.until(lambda: node.peers["RenewAll"])
+        self.assertNotIn(node.peers["Set"][0], node.peers["RenewAll"])
 
-    def test_a_lease_outlasts_an_internal_error(self):
+    def test_a_lease_outlasts_an_internal_error_and_an_unknown_result(self):
         node = self.start("n1.test:1", admin.Topology())
-        responses = [error_details_pb2.ErrorInfo(reason="INTERNAL")]
-        node.handlers["Renew"] = lambda: responses.pop() if responses else locking.RenewResponse(held=True)
+        responses = [locking.RenewAllResponse(locks=[UNKNOWN]), error_details_pb2.ErrorInfo(reason="INTERNAL")]
+        node.handlers["RenewAll"] = lambda: responses.pop() if responses else locking.RenewAllResponse(locks=[HELD])
         with self.table("n1.test:1").lock("l", lease=20) as lease:
-            self.until(lambda: len(node.peers["Renew"]) > 1 or not lease.held)
+            self.until(lambda: len(node.peers["RenewAll"]) > 2 or not lease.held)
             self.assertTrue(lease.held)
+
+    def test_a_lease_is_lost_while_its_renewals_have_no_result(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.handlers["RenewAll"] = lambda: locking.RenewAllResponse(locks=[UNKNOWN])
+        with self.table("n1.test:1").lock("l", lease=1) as lease:
+            self.assertTrue(lease.lost.wait(60))
+
+    def test_leases_and_locks_share_a_renewal_and_each_gets_its_own_result(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.handlers["GrantLease"] = lambda: kv.GrantLeaseResponse(lease="id")
+        node.handlers["RenewAll"] = lambda: locking.RenewAllResponse(leases=[HELD, LOST], locks=[HELD])
+        table = self.table("n1.test:1")
+        with table.lock("l", lease=3000) as lock, table.lease(3000) as first, table.lease(3000) as second:
+            with mock.patch("aitta._sync.renewer.now", lambda: aitta._retries.now() + 600):
+                self.until(lambda: node.peers["RenewAll"])
+            self.assertTrue(second.lost.wait(60))
+            self.assertEqual((lock.held, first.held, len(node.peers["RenewAll"])), (True, True, 1))
+        self.assertRegex(node.processes["RenewAll"], f"^{os.getpid()}@[!-~]+$")
+
+    def test_an_older_cluster_gets_the_renewals_one_by_one(self):
+        node = self.start("n1.test:1", admin.Topology())
+        node.handlers["RenewAll"] = lambda: grpc.StatusCode.UNIMPLEMENTED
+        node.handlers |= {"GrantLease": lambda: kv.GrantLeaseResponse(lease="id"), "KeepAlive": kv.KeepAliveResponse}
+        table = self.table("n1.test:1")
+        with table.lock("l") as lock, table.lease() as lease:
+            self.until(lambda: node.peers["Renew"] and lease.lost.is_set())
+            self.assertEqual((lock.held, len(node.peers["KeepAlive"])), (True, 1))
 
     def test_the_connections_of_a_burst_are_closed_after_it(self):
         sockets, connect, burst = [], socket.create_connection, threading.Barrier(3, timeout=60)
@@ -442,10 +475,10 @@ class Following(unittest.TestCase):
 
     def test_the_holder_of_a_key_lease_learns_of_its_end(self):
         node = self.start("n1.test:1", admin.Topology())
-        node.handlers = {"GrantLease": lambda: kv.GrantLeaseResponse(lease="id"), "KeepAlive": kv.KeepAliveResponse}
+        node.handlers = {"GrantLease": lambda: kv.GrantLeaseResponse(lease="id"), "RenewAll": lambda: locking.RenewAllResponse(leases=[LOST])}
         with self.table("n1.test:1").lease(10) as lease:
             self.assertTrue(lease.lost.wait(60))
-            self.assertEqual((lease.held, len(node.peers["KeepAlive"])), (False, 1))
+            self.assertEqual((lease.held, len(node.peers["RenewAll"])), (False, 1))
 
     def test_a_scan_ends_at_its_limit_unless_its_cursor_is_wanted(self):
         node = self.start("n1.test:1", topology("n1.test:1"))

@@ -1,8 +1,9 @@
 // Snapshots, ranges, transactions as functions, leases, listings and mirrors in the Node.js package. The argument is a node's endpoint.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { affects, ClosedError, ConflictError, connect, LeaseLostError } from 'aitta-client';
+import { affects, ClosedError, ConflictError, connect, LeaseLostError, LockLostError } from 'aitta-client';
 
 const NODE = process.argv[2];
 const client = await connect(NODE, { timeoutMs: 120_000 });
@@ -47,6 +48,21 @@ test('a snapshot of a hash tag has only its keys', async () => {
   await rejects(snapshot.get('other'), { reason: 'BAD_SNAPSHOT' });
 });
 
+test('another client continues a detached snapshot from its cursor', async () => {
+  await fill('a', 'b', 'c');
+  const snapshot = await table.snapshot();
+  const { entries, cursor } = await snapshot.scanPage({ ordered: true, limit: 1 });
+  const token = snapshot.detach();
+  await snapshot.close();
+  await table.delete('b');
+  await using other = await connect(NODE, { timeoutMs: 120_000 });
+  const opened = other.table(table.name).openSnapshot(token);
+  using watch = await opened.watch();
+  deepEqual(await keys([...entries, ...(await opened.scanPage({ ordered: true, cursor })).entries, ...(await take(watch, 1))]), ['a', 'b', 'c', 'b']);
+  await opened.close();
+  await rejects(snapshot.get('a'), { reason: 'SNAPSHOT_EXPIRED' });
+});
+
 test('ranges in transactions', async () => {
   await fill('a1', 'a2', 'a3', 'b');
   const holds = async (...when) => (await table.transaction({ when })).succeeded;
@@ -74,7 +90,10 @@ test('a function sees its own writes like a Map', async () => {
     const { prefix = '', tag = '', start = '', end = '~' } = range;
     const inside = names.filter((each) => each.startsWith(prefix) && each.includes(tag) && start <= each && each < end);
     const present = inside.filter((each) => model.has(each));
-    if (kind < 40) {
+    if (kind < 15) {
+      tx.increment(name, -7);
+      model.set(name, String(Number(model.get(name) ?? 0) - 7));
+    } else if (kind < 40) {
       tx.set(name, String(seed));
       model.set(name, String(seed));
     } else if (kind < 50) {
@@ -163,6 +182,23 @@ test('conflicts end at the timeout, and a signal prevents the commit', async () 
   equal(await table.get('written'), null);
 });
 
+test('an increment causes a conflict only if its key is read', async () => {
+  // Each of these keys is a number, because `fill` makes the key its value.
+  deepEqual(await runs((tx) => tx.increment('1', 2), '1'), [undefined]);
+  deepEqual(await runs(async (tx) => (tx.increment('1'), String((await tx.get('1')).value)), '1'), ['4', '2']);
+  await fill('text');
+  for (const body of [(tx) => tx.increment('text'), (tx) => (tx.increment('text'), tx.get('text'))]) await rejects(table.transact(body), { reason: 'NOT_A_NUMBER' });
+});
+
+test('a required lock outlasts a conflict, and its loss ends the function', async () => {
+  const lock = await table.lock('required', { leaseMs: 600_000 });
+  deepEqual(await runs(async (tx) => (tx.require(lock), Boolean(await tx.get('k'))), 'k'), [false, true]);
+  await rejects(client.table().transact((tx) => tx.require(lock)), RangeError);
+  await rejects(table.transact((tx) => (tx.require(lock), tx.set('written', ''), lock.release())), LockLostError);
+  await rejects(table.transact((tx) => tx.require(lock)), LockLostError);
+  equal(await table.get('written'), null);
+});
+
 test('a handle ends with its function', async () => {
   const [tx, scan] = await table.transact((handle) => [handle, handle.scan()]);
   for (const late of [() => tx.set('k', ''), () => tx.delete('k'), () => tx.deleteRange({ prefix: 'k' }), () => tx.scan()]) throws(late, ClosedError);
@@ -180,6 +216,64 @@ test('keys vanish with their lease', async () => {
   deepEqual([lease.held, await keys(table.scan())], [false, []]);
   ok(lease.signal.reason instanceof LeaseLostError);
   await rejects(table.set('a', '', { lease }), { name: 'NotFoundError', reason: 'LEASE_NOT_FOUND' });
+});
+
+test('reads show a lease, and writes can keep it', async () => {
+  await using other = await table.lease(600_000);
+  await using lease = await table.lease(600_000, { beside: 'got', holder: 'test' });
+  const kept = ['counted', 'got', 'named', 'operation', 'scanned', 'set'];
+  await table.multiSet([...kept, 'detached', 'moved', 'recreated', 'unread'].map((key) => [key, '1']), { lease });
+  await table.set('set', '', { keepLease: true });
+  const { results } = await table.transaction({ then: [{ set: 'operation', value: '', keepLease: true }, { get: 'operation' }] });
+  const reads = [await table.get('set'), await table.timeToLive('set'), ...(await table.multiGet(['set'])), results[1]];
+  deepEqual(reads.map((read) => read.lease), Array(4).fill(lease.id));
+  const seen = await table.transact(async (tx) => {
+    await tx.multiGet(['got', 'detached', 'moved', 'recreated', 'counted']);
+    await keys(tx.scan({ prefix: 'scanned' }));
+    tx.delete('recreated');
+    tx.increment('counted');
+    tx.set('named', '', { keepLease: true });
+    for (const key of ['got', 'got', 'scanned', 'unread', 'recreated', 'counted', 'named']) tx.set(key, 'new');
+    tx.set('detached', '', { keepLease: false });
+    tx.set('moved', '', { lease: other });
+    tx.set('moved', 'again');
+    return (await tx.multiGet(['got', 'moved', 'recreated'])).map((read) => read.lease);
+  });
+  deepEqual(seen, [lease.id, other.id, undefined]);
+  const expected = new Map([...kept.map((key) => [key, lease.id]), ['moved', other.id], ['detached'], ['recreated'], ['unread']]);
+  deepEqual(new Map(await Array.fromAsync(table.scan(), (entry) => [String(entry.key), entry.lease])), expected);
+});
+
+test('a lease is handed over by its id', async () => {
+  const id = await table.grantLease(600_000);
+  await table.set('a', '', { lease: id });
+  const other = await connect(NODE, { timeoutMs: 120_000 });
+  const lease = await other.table(table.name).takeOverLease(id);
+  deepEqual([lease.held, lease.detach(), lease.held], [true, id, false]);
+  await Promise.all([lease.revoke(), other.close()]);
+  ok(await table.exists('a'));
+  using watch = await table.watch({ key: 'a' });
+  await table.revokeLease(id);
+  ok((await watch.poll(Infinity)).leaseEnded);
+  await table.revokeLease(id);
+  await rejects(table.takeOverLease(id), { name: 'NotFoundError', reason: 'LEASE_NOT_FOUND' });
+});
+
+test('a registration outlasts its table, and ends with its client', { timeout: 120_000 }, async (t) => {
+  const until = async (condition) => {
+    while (!(await condition())) await sleep(10, undefined, { signal: t.signal });
+  };
+  const brief = await client.createTable('node-registry', { partitions: 1 });
+  t.after(() => client.dropTable(brief.name));
+  await using other = await connect(NODE, { timeoutMs: 120_000 });
+  const registration = await other.table(brief.name).register('agent', 'up', 5000);
+  await client.dropTable(brief.name);
+  await until(() => registration.error?.name === 'NotFoundError');
+  equal(registration.registered, false);
+  await client.createTable(brief.name, { partitions: 1 });
+  await until(async () => registration.registered && (await brief.get('agent'))?.lease);
+  await other.close();
+  deepEqual([registration.registered, await brief.get('agent')], [false, null]);
 });
 
 test('closing the client revokes its leases', async () => {

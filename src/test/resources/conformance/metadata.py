@@ -17,6 +17,7 @@ from unittest import mock
 import aitta
 import aitta.aio
 from aitta import Event, ops
+from aitta.v1 import kv_pb2 as kv
 
 NODE = sys.argv.pop(1)
 NAME = "python-metadata"
@@ -36,6 +37,13 @@ def keys(entries):
 
 def fill(*names):
     table.multi_set({name: name for name in names})
+
+
+def until(condition):
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
 
 
 class Case(unittest.TestCase):
@@ -61,6 +69,16 @@ class Snapshots(Case):
             fill("{t}b")
             self.assertEqual(keys(snapshot.scan(prefix="{t}")), ["{t}a"])
             self.assertRaisesRegex(aitta.RejectedError, "BAD_SNAPSHOT", snapshot.get, "other")
+
+    def test_another_client_continues_a_detached_snapshot_from_its_cursor(self):
+        fill("a", "b", "c")
+        with table.snapshot() as snapshot:
+            entries, cursor = snapshot.scan(ordered=True, page_size=1).page()
+            token = snapshot.detach()
+        table.delete("b")
+        with aitta.Client(NODE, timeout=120) as other, other.table(NAME).open_snapshot(token) as opened, opened.watch() as watch:
+            self.assertEqual(keys([*entries, *opened.scan(ordered=True, cursor=cursor), next(watch)]), ["a", "b", "c", "b"])
+        self.assertRaisesRegex(aitta.RejectedError, "SNAPSHOT_EXPIRED", snapshot.get, "a")
 
 
 class Ranges(Case):
@@ -114,9 +132,12 @@ class Functions(Case):
         def step(tx):
             name, (bounds, inside), kind = choices.choice(names), some_range(), choices.random()
             present = [name for name in inside if name in model]
-            if kind < 0.4:
-                model[name] = str(kind)
+            if kind < 0.25:
+                model[name] = str(choices.randrange(1000))
                 tx.set(name, model[name])
+            elif kind < 0.4:
+                model[name] = str(int(model.get(name, 0)) - 7)
+                tx.increment(name, -7)
             elif kind < 0.5:
                 tx.delete(name)
                 model.pop(name, None)
@@ -195,6 +216,21 @@ class Functions(Case):
         self.assertRaisesRegex(aitta.ConflictError, "raise the timeout", table.transact, always_conflict, timeout=0.1)
         self.assertIsNone(table.get("written"))
 
+    def test_an_increment_causes_a_conflict_only_if_its_key_is_read(self):
+        self.assertEqual(self.runs(lambda tx: tx.increment("n", 2), lambda: table.increment("n")), [None])
+        self.assertEqual(self.runs(lambda tx: tx.increment("n") or tx.get("n").value, lambda: table.increment("n")), [b"4", b"5"])
+        fill("text")
+        for function in lambda tx: tx.increment("text"), lambda tx: tx.increment("text") or tx.get("text"):
+            self.assertRaisesRegex(aitta.RejectedError, "NOT_A_NUMBER", table.transact, function)
+
+    def test_a_required_lock_outlasts_a_conflict_and_its_loss_ends_the_function(self):
+        with table.lock("required", lease=600) as lock:
+            self.assertEqual(self.runs(lambda tx: tx.require(lock) or bool(tx.get("k")), lambda: fill("k")), [False, True])
+            self.assertRaises(ValueError, client.table().transact, lambda tx: tx.require(lock))
+            self.assertRaises(aitta.LockLostError, self.runs, lambda tx: tx.require(lock) or tx.set("written", ""), lock.release)
+            self.assertRaises(aitta.LockLostError, table.transact, lambda tx: tx.require(lock))
+        self.assertIsNone(table.get("written"))
+
     def test_a_handle_ends_with_its_function(self):
         tx, scan = table.transact(lambda tx: (tx, tx.scan()))
         for late in lambda: tx.get("k"), lambda: tx.set("k", ""), lambda: tx.delete("k"), tx.count, tx.scan, lambda: next(scan):
@@ -219,16 +255,56 @@ class Leases(Case):
             other.close()
             self.assertEqual((lease.held, table.get("a")), (False, None))
 
+    def test_reads_show_a_lease_and_writes_can_keep_it(self):
+        def rewrite(tx):
+            tx.get("got")
+            tx.multi_get(["detached", "moved", "recreated", "counted"])
+            list(tx.scan(prefix="scanned"))
+            tx.delete("recreated")
+            tx.increment("counted")
+            tx.set("named", "", keep_lease=True)
+            for key in "got", "got", "scanned", "unread", "recreated", "counted", "named":
+                tx.set(key, "new")
+            tx.set("detached", "", keep_lease=False)
+            tx.set("moved", "", lease=other)
+            tx.set("moved", "again")
+            return [read.lease for read in tx.multi_get(["got", "moved", "recreated"])]
+
+        kept = ["counted", "got", "named", "operation", "scanned", "set"]
+        with table.lease(600) as other, table.lease(600, beside="got", holder="test") as lease:
+            table.multi_set(dict.fromkeys([*kept, "detached", "moved", "recreated", "unread"], "1"), lease=lease)
+            table.set("set", "", keep_lease=True)
+            done = table.transaction(then=[ops.set("operation", "", keep_lease=True), ops.get("operation")])
+            self.assertEqual([read.lease for read in (table.get("set"), *table.multi_get(["set"]), done.results[1])], [lease.id] * 3)
+            self.assertEqual(table.transact(rewrite), [lease.id, other.id, ""])
+            expected = {**dict.fromkeys(kept, lease.id), "moved": other.id, "detached": "", "recreated": "", "unread": ""}
+            self.assertEqual({entry.key.decode(): entry.lease for entry in table.scan()}, expected)
+
+    def test_a_lease_is_handed_over_by_its_id(self):
+        granted = table.grant_lease(600)
+        table.set("a", "", lease=granted)
+        with aitta.Client(NODE, timeout=120) as other, other.table(NAME).take_over_lease(granted) as lease:
+            self.assertEqual((lease.held, lease.detach(), lease.held), (True, granted, False))
+        with table.watch(key="a") as watch:
+            table.revoke_lease(granted)
+            self.assertTrue(next(watch).lease_ended)
+        table.revoke_lease(granted)
+        self.assertRaisesRegex(aitta.NotFoundError, "LEASE_NOT_FOUND", table.take_over_lease(granted).__enter__)
+
+    def test_a_registration_returns_after_a_loss_until_its_client_is_closed(self):
+        with aitta.Client(NODE, timeout=120) as other, other.table(NAME).register("agent", "up", 600) as registration:
+            first = table.get("agent").lease
+            registration._lease.lost.set()
+            until(lambda: registration.registered)
+            self.assertNotEqual(table.get("agent").lease, first)
+            until(lambda: not other._cluster().call("KeepAlive", kv.KeepAliveRequest(table=NAME, lease=first)).alive)
+            other.close()
+            self.assertEqual((registration.registered, table.get("agent")), (False, None))
+
     def test_the_service_discovery_of_the_guide(self):
         code = re.search(r"(?s)```python\n(with table.lease.*?)```", Path(__file__).with_name("metadata.md").read_text(encoding="utf-8"))[1]
         self.assertLessEqual(len(list(filter(None, code.splitlines()))), 10)
         register, follow = code.split("\n\n")
-
-        def until(condition):
-            deadline = time.monotonic() + 60
-            while not condition():
-                self.assertLess(time.monotonic(), deadline)
-                time.sleep(0.01)
 
         with ThreadPoolExecutor(2) as threads, aitta.Client(NODE, timeout=120) as other:
             instance, caller = {"table": other.table(NAME), "name": "a", "address": "a:25"}, {"table": other.table(NAME)}
@@ -336,6 +412,9 @@ class Arguments(Case):
                 "a lock as a lease": lambda: table.set("k", "", lease=lock),
                 "seconds as a lease": lambda: table.multi_set({"k": ""}, lease=10),
                 "an empty lease": lambda: ops.set("k", "", lease=""),
+                "a lease that is both named and kept": lambda: table.set("k", "", lease="id", keep_lease=True),
+                "a name as a lock": lambda: table.transact(lambda tx: tx.require("lock")),
+                "text as a snapshot": lambda: table.open_snapshot("no token"),
                 "a short lease": lambda: table.lease(0.5).__enter__(),
                 "no lifetime": lambda: table.snapshot(lifetime=0).__enter__(),
                 "text as reverse": lambda: table.scan(reverse="no"),
@@ -367,6 +446,17 @@ class Asyncio(Case, unittest.IsolatedAsyncioTestCase):
         await self.table.multi_set({"a": "10", "b": "0"})
         self.assertEqual(await asyncio.gather(*[self.table.transact(transfer) for _ in range(10)]), [10] * 10)
         self.assertEqual((await self.table.get("b")).value, b"10")
+
+    async def test_a_registration_outlasts_its_table(self):
+        brief = client.create_table("python-registry", partitions=1)
+        self.addCleanup(client.drop_table, brief.name)
+        async with aitta.aio.Client(NODE, timeout=120) as other, other.table(brief.name).register("agent", "up", 5) as registration:
+            await other.drop_table(brief.name)
+            await asyncio.to_thread(until, lambda: isinstance(registration.error, aitta.NotFoundError))
+            self.assertFalse(registration.registered)
+            await other.create_table(brief.name, partitions=1)
+            await asyncio.to_thread(until, lambda: registration.registered and brief.exists("agent"))
+        self.assertIsNone(brief.get("agent"))
 
     async def test_a_mirror_yields_its_states(self):
         async with self.table.mirror(prefix="m/") as mirror:

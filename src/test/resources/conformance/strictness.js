@@ -33,12 +33,13 @@ test('each method rejects an unknown option', async () => {
     [table, { expire: [K, 1], persist: [K], multiGet: [[K]], multiSet: [[[K, 'v']]], multiDelete: [[K]], transaction: [{ then: [ONE] }] }],
     [table, { execute: [['DEL', K]], scan: [], scanPage: [], count: [], deleteRange: [], flush: [], watch: [], lock: ['strict lock'], election: ['e'] }],
     [table, { transact: [(tx) => tx.delete(K)], snapshot: [], lease: [600_000], mirror: [] }],
+    [table, { openSnapshot: [snapshot.token], grantLease: [600_000], takeOverLease: ['id'], revokeLease: ['id'], register: [K, 'v', 600_000] }],
     [snapshot, { get: [K], watch: [] }],
     [election, { campaign: ['v'], leader: [], observe: [] }],
   ];
   const listed = methods.flatMap(([, calls]) => Object.keys(calls));
   const all = [client, table, Object.getPrototypeOf(table), snapshot, election].flatMap((target) => Object.getOwnPropertyNames(Object.getPrototypeOf(target)));
-  deepEqual(all.filter((name) => !listed.includes(name) && !['constructor', 'close'].includes(name)), []);
+  deepEqual(all.filter((name) => !listed.includes(name) && !['constructor', 'close', 'token', 'detach'].includes(name)), []);
   for (const [target, calls] of methods) {
     for (const [name, args] of Object.entries(calls)) {
       for (const options of [{ unknown: true }, 'text', 60, null, new Map(), AbortSignal.timeout(60_000)]) {
@@ -88,6 +89,8 @@ rejected('a wrong type is an error', TypeError, [
   () => table.set(K, 'v', { lease: 10_000 }),
   () => table.set(K, 'v', { lease: { id: 'copied' } }),
   () => table.lease('10000'),
+  () => table.set(K, 'v', { lease: 'id', keepLease: true }),
+  () => table.transact((tx) => tx.require('lock')),
   () => table.watch({ list: 'no' }),
   () => table.scan({ keysOnly: 'no' }).next(),
   () => table.scanPage({ cursor: null }),
@@ -116,6 +119,8 @@ rejected('a value that would become another one, or none, is an error', RangeErr
   () => table.transaction({ then: [ONE, { scan: {}, limit: 0 }] }),
   () => table.set(K, 'v', { lease: '' }),
   () => table.lease(10),
+  () => table.revokeLease(''),
+  async () => table.openSnapshot('no token'),
   () => table.snapshot({ lifetimeMs: 0 }),
   () => table.watch({ token: Buffer.alloc(0) }),
   () => client.table('default', { consistency: 'eventual', maxStalenessMs: 0 }),

@@ -5,6 +5,8 @@ import static io.aitta.multijvm.EmptyProject.snippet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.Prerequisites;
+import io.aitta.Programs;
 import io.aitta.client.AittaClient;
 import io.aitta.client.ApiCoverage;
 import io.aitta.client.Endpoint;
@@ -54,6 +56,7 @@ class ConformanceIT {
     private static final Path NODE_PAGE = Path.of("client/node/README.md");
     private static final Path PROGRAMS = Path.of("src/test/resources/conformance");
     private static final Path FILE_SYSTEM = Path.of("examples/filesystem/filesystem.py");
+    private static final Path ETCD_COPY = Path.of("examples/etcd/copy_etcd.py");
     private static final Pattern REPORT = Pattern.compile("(?m)^total (\\d+) at (\\d+) in term (\\d+)\\n");
     private static final Duration LIMIT = Duration.ofMinutes(2);
 
@@ -95,7 +98,7 @@ class ConformanceIT {
                 Files.copy(program, dir.resolve(program.getFileName()));
             }
         }
-        for (Path file : List.of(FILE_SYSTEM, METADATA_GUIDE)) {
+        for (Path file : List.of(FILE_SYSTEM, ETCD_COPY, METADATA_GUIDE)) {
             Files.copy(file, dir.resolve(file.getFileName()));
         }
     }
@@ -163,6 +166,12 @@ class ConformanceIT {
         }
         assertThat(run(Map.of(), command("filesystem.py", plainNode().toString())))
                 .isEqualTo("ann bob | notes ann | ann notes\n");
+    }
+
+    @Test
+    void theExampleCopiesALiveEtcd() {
+        Prerequisites.require(Programs.find("etcd").isPresent(), "etcd (conda-forge: etcd)");
+        run(Map.of(), command("etcd_migration.py", plainNode().toString()));
     }
 
     @Test

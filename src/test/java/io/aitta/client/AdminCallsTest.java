@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class AdminCallsTest extends SingleNodeFixture {
     /** Admin commands that are not safe to repeat: a second execution would do something else or be rejected. */
     private static final Set<String> ONCE = Set.of(
+            "ResumeLocks",
             "CreateTable",
             "AlterTable",
             "DropTable",

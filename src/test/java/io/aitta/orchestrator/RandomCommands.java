@@ -1,14 +1,13 @@
 package io.aitta.orchestrator;
 
-import io.aitta.proto.record.v1.LockCommand;
-import io.aitta.proto.record.v1.LockPause;
-import io.aitta.proto.v1.ResumeLocksRequest;
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.platform.security.Tokens;
 import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.LockCommand;
+import io.aitta.proto.record.v1.LockPause;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateUserRequest;
@@ -16,6 +15,7 @@ import io.aitta.proto.v1.Maintenance;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.ResetSettingRequest;
+import io.aitta.proto.v1.ResumeLocksRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetSettingRequest;
@@ -102,12 +102,17 @@ final class RandomCommands {
 
     private TopologyCommand locks() {
         if (random.nextInt(4) == 0) {
-            return new TopologyCommand.EndLockPauses(Set.copyOf(topology.lockPauses().all()));
+            return new TopologyCommand.EndLockPauses(
+                    Set.copyOf(topology.lockPauses().all()));
         }
         var command = LockCommand.newBuilder().setTable(table());
         Message request = switch (random.nextInt(3)) {
             case 0 -> command.setAllowMillis(1_000 + random.nextInt(10_000)).build();
-            case 1 -> command.setPause(LockPause.newBuilder().setKeyHash(random.nextLong()).setMillis(1_000)).build();
+            case 1 ->
+                command.setPause(LockPause.newBuilder()
+                                .setKeyHash(random.nextLong())
+                                .setMillis(1_000))
+                        .build();
             default -> ResumeLocksRequest.newBuilder().setTable(table()).build();
         };
         return new TopologyCommand.ByAdmin(request, up(), 3, random.nextInt(1_000));

@@ -188,7 +188,11 @@ public final class GrpcServer {
                 throw BindFailures.explained(host, settings.port(), "--grpc-port", failure);
             }
             var expirations = new Expirations(tables::steps);
-            repeat(Expirations.INTERVAL, () -> expirations.tick(services.partitions().localLeases()), streams, system);
+            repeat(
+                    Expirations.INTERVAL,
+                    () -> expirations.tick(services.partitions().localLeases()),
+                    streams,
+                    system);
             repeat(ReaperService.INTERVAL, locks::tick, streams, system);
             repeat(ListingSnapshots.INTERVAL, listings::tick, streams, system);
             return new GrpcServer(
@@ -206,15 +210,18 @@ public final class GrpcServer {
 
     /** Runs a task until the port closes. One failure must not end that, or no lease would run out on this node any more. */
     private static void repeat(Duration interval, Runnable task, SharedKillSwitch streams, ActorSystem<?> system) {
-        Source.tick(interval, interval, task).via(streams.flow()).runForeach(
-                due -> {
-                    try {
-                        due.run();
-                    } catch (RuntimeException failure) {
-                        system.log().error("A periodic task of the gRPC port has failed, and runs again", failure);
-                    }
-                },
-                system);
+        Source.tick(interval, interval, task)
+                .via(streams.flow())
+                .runForeach(
+                        due -> {
+                            try {
+                                due.run();
+                            } catch (RuntimeException failure) {
+                                system.log()
+                                        .error("A periodic task of the gRPC port has failed, and runs again", failure);
+                            }
+                        },
+                        system);
     }
 
     public OpenWatches watches() {

@@ -1,6 +1,5 @@
 package io.aitta.kv.leases;
 
-import java.util.stream.Collectors;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapPool;
 import io.aitta.common.KeyHash;
@@ -24,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 
 /**
  * The deadlines of a partition's leases and claims, at its primary. They follow the rows as of the newest log entry, and live as long as
@@ -140,8 +140,8 @@ public final class LeaseTimers {
 
     /** Adds the timer of a stored row, unless it has one. */
     synchronized void inherit(LeaseTimer timer, long rowVersion, LoggedAge age) {
- if (!timers.containsKey(timer.name)) {
- timer.isLoaded = rowVersion <= firstRevision;
+        if (!timers.containsKey(timer.name)) {
+            timer.isLoaded = rowVersion <= firstRevision;
             if (age.getVersion() > firstRevision) {
                 timer.inheritedNanos = nanosOf(age.getMillis());
                 timer.agelessRevision = Long.MAX_VALUE;
@@ -397,8 +397,9 @@ public final class LeaseTimers {
             if (timer.kind == Kind.LEASE) {
                 holders.addLeases(tagOf(timer));
             } else {
-                holders.addMutexesBuilder().setFirstSlot(KeyHash.slotOf(timer.name.row().toByteArray()))
-.setKeyHash(keyHashOf(timer))
+                holders.addMutexesBuilder()
+                        .setFirstSlot(KeyHash.slotOf(timer.name.row().toByteArray()))
+                        .setKeyHash(keyHashOf(timer))
                         .setClaim(timer.name.claim())
                         .setMillis((int) (timer.claimNanos / 1_000_000));
             }
@@ -409,9 +410,13 @@ public final class LeaseTimers {
     /** Ends the leases and claims that a restore has brought back, unless they were still alive. */
     public synchronized void endLoadedExcept(Holders alive) {
         var tags = new HashSet<>(alive.getLeasesList());
-        var claims = alive.getMutexesList().stream().map(held -> Map.entry(held.getKeyHash(), held.getClaim())).collect(Collectors.toSet());
+        var claims = alive.getMutexesList().stream()
+                .map(held -> Map.entry(held.getKeyHash(), held.getClaim()))
+                .collect(Collectors.toSet());
         for (LeaseTimer timer : timers.values()) {
-            boolean isAlive = timer.kind == Kind.LEASE ? tags.contains(tagOf(timer)) : claims.contains(Map.entry(keyHashOf(timer), timer.name.claim()));
+            boolean isAlive = timer.kind == Kind.LEASE
+                    ? tags.contains(tagOf(timer))
+                    : claims.contains(Map.entry(keyHashOf(timer), timer.name.claim()));
             if (timer.isLoaded && !isAlive) {
                 timer.isOver = true;
                 checkAt(timer, clock.getAsLong());

@@ -44,7 +44,10 @@ public final class StoredTimers {
                 var mutex = rows.parse(StoredMutex.parser(), metadataOf(header).toByteArray());
                 Claim claim = mutex.getHolder().getInfo().getClaim();
                 long nanos = LeaseTimers.nanosOf(claim.getLeaseMillis());
-                timers.inherit(new LeaseTimer(new Name(key, claim.getId()), Kind.HOLDER, nanos), header.getVersion(), mutex.getAge());
+                timers.inherit(
+                        new LeaseTimer(new Name(key, claim.getId()), Kind.HOLDER, nanos),
+                        header.getVersion(),
+                        mutex.getAge());
 
             } else if (LeaseMembers.isLease(key, header)) {
                 loadLease(timers, key, header, rows);
@@ -64,7 +67,7 @@ public final class StoredTimers {
         var timer = new LeaseTimer(new Name(key, ""), Kind.LEASE, LeaseTimers.nanosOf(terms.getLeaseMillis()));
         timer.user = LeaseTimers.userOf(terms);
         timer.isOver = isClosed;
-        
+
         timers.inherit(timer, header.getVersion(), terms.getAge());
     }
 }

@@ -192,16 +192,16 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                 .map(partition -> calls.send(
                                 partition.id(),
                                 Operation.newBuilder()
-                                        .setOpen(
-                                                endsOthers ? open.setAlive(holdersIn(partition.slots(), old))
-                                                        : open))
+                                        .setOpen(endsOthers ? open.setAlive(holdersIn(partition.slots(), old)) : open))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }
 
     private static Holders.Builder holdersIn(SlotRange slots, Sealed old) {
-        return Holders.newBuilder().addAllMutexes(Iterables.filter(old.getHolders().getMutexesList(), held -> slots.contains(held.getFirstSlot())))
-.addAllLeases(Iterables.filter(
+        return Holders.newBuilder()
+                .addAllMutexes(Iterables.filter(
+                        old.getHolders().getMutexesList(), held -> slots.contains(held.getFirstSlot())))
+                .addAllLeases(Iterables.filter(
                         old.getHolders().getLeasesList(), tag -> slots.contains(LeaseIds.slotOf(tag))));
     }
 

@@ -47,6 +47,7 @@ import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.ResetSettingRequest;
+import io.aitta.proto.v1.ResumeLocksRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
@@ -122,6 +123,7 @@ class AdminRejectionsTest {
                         "BAD_OPTION",
                         "replacement",
                         "name another one"),
+                no(ResumeLocksRequest.newBuilder().setTable("a b"), "BAD_TABLE_NAME", "table", "a b"),
                 no(FinalizeUpgradeRequest.newBuilder(), "BAD_OPTION", "cluster_version", "0 is not a cluster version"),
                 no(CanStopRequest.newBuilder(), "BAD_OPTION", "nodes", "name either nodes or a zone"),
                 no(BeginMaintenanceRequest.newBuilder(), "BAD_OPTION", "duration_millis", "1 second to 24 hours"),

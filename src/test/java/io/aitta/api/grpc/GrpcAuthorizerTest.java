@@ -90,6 +90,8 @@ class GrpcAuthorizerTest {
             "Kv/Count",
             "Kv/Watch",
             "Kv/TakeSnapshot",
+            "Kv/ListLeases",
+            "Kv/DescribeLease",
             "Admin/GetInfo",
             "Admin/DescribeTable",
             "Admin/ListPartitions",
@@ -108,6 +110,8 @@ class GrpcAuthorizerTest {
             "Admin/CompareReplicas",
             "Admin/GetDiskUsage",
             "Admin/EndSnapshot",
+            "Admin/ResumeLocks",
+            "Kv/EndLease",
             "Loads/BeginLoad",
             "Loads/DescribeLoad",
             "Loads/AppendRun",
@@ -284,7 +288,7 @@ class GrpcAuthorizerTest {
     void aWriterOfTheTableReadsAndWritesAndAdministersNothing() {
         for (var method : methods().toList()) {
             String name = name(method);
-            boolean allowed = name.startsWith("Kv/")
+            boolean allowed = name.startsWith("Kv/") && !FOR_ADMINISTRATORS_OF_THE_TABLE.contains(name)
                     || FOR_READERS_OF_THE_TABLE.contains(name)
                     || FOR_EVERY_TOKEN.contains(name)
                     || FOR_EVERYONE.contains(name);

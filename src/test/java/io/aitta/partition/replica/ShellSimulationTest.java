@@ -282,7 +282,8 @@ class ShellSimulationTest {
             case PURGES_BEFORE_WRITE_BACK, TORN_SNAPSHOT -> 3;
             case KEEPS_PENDING_EFFECTS, RESPONDS_BEFORE_COMMIT, RESUMES_ANOTHER_SNAPSHOT -> 4;
             case CHILD_VOTES_BEFORE_FLUSH, MOVE_LOSES_LOCKS -> 7;
-            case LOCK_ENDS_WITH_ITS_KEY -> 2; case DROP_FREES_LOCK -> 19;
+            case LOCK_ENDS_WITH_ITS_KEY -> 2;
+            case DROP_FREES_LOCK -> 19;
             case DEPOSED_PRIMARY_RENEWS -> 4;
             case CANCELLED_CALL_RELEASES_LATER_GRANT -> 59;
             case RESPONSES_LOST -> 8;

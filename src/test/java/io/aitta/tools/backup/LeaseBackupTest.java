@@ -115,17 +115,20 @@ class LeaseBackupTest extends BackupFixture {
         };
         var throughout = tryLock.apply("throughout").orElseThrow();
         var released = tryLock.apply("released").orElseThrow();
- schedule(root);
- released.close();
- var later = tryLock.apply("later").orElseThrow();
+        schedule(root);
+        released.close();
+        var later = tryLock.apply("later").orElseThrow();
 
         restore(2);
 
         assertThat(tryLock.apply("later")).isEmpty();
         assertThat(tryLock.apply("throughout")).isEmpty();
         tryLock.apply("other").orElseThrow().close();
- Await.until("the lock that the backup has brought back is free", () -> {
- var free = tryLock.apply("released"); free.ifPresent(Lease::close); return free.isPresent(); });
+        Await.until("the lock that the backup has brought back is free", () -> {
+            var free = tryLock.apply("released");
+            free.ifPresent(Lease::close);
+            return free.isPresent();
+        });
         var describe = DescribeLockRequest.newBuilder().setTable(TABLE);
         assertThat(locking.describeLock(describe.setKey(copyFromUtf8("later")).build())
                         .getPausedMillis())

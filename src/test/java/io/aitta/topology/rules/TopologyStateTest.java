@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.proto.record.v1.LockCommand;
 import static io.aitta.topology.rules.AdminRequests.alterTable;
 import static io.aitta.topology.rules.AdminRequests.createTable;
 import static io.aitta.topology.rules.AdminRequests.dropTable;
@@ -16,6 +15,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.LockCommand;
 import io.aitta.proto.record.v1.MaintenanceCommand;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -340,8 +340,8 @@ class TopologyStateTest {
                 // The service Loads sends this command.
                 .filteredOn(type -> type != LoadCommand.class)
                 // The service Locking sends this one.
- .filteredOn(type -> type != LockCommand.class)
- // The node that gets this request wraps it.
+                .filteredOn(type -> type != LockCommand.class)
+                // The node that gets this request wraps it.
                 .extracting(type -> type == MaintenanceCommand.class ? "BeginMaintenanceRequest" : type.getSimpleName())
                 .containsExactlyInAnyOrderElementsOf(
                         AdminProto.getDescriptor().getServices().get(0).getMethods().stream()

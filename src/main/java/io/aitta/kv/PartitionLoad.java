@@ -130,6 +130,7 @@ final class PartitionLoad {
         }
         if (open.hasAlive()) {
             leases.endLoadedExcept(open.getAlive());
+            entry.effects().setAlive(open.getAlive());
         }
         while (load.getCommandsRun() < open.getCommandsCount()) {
             var execution = entry.execute(

@@ -43,7 +43,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -194,13 +193,8 @@ public final class LockService {
                         .setOwner(call.owner()))
                 .setCall(ThreadLocalRandom.current().nextLong() | 1)
                 .build();
-        Source<AcquireResponse, NotUsed> responses = Source.fromGraph(new AcquireStage(
+        return Source.fromGraph(new AcquireStage(
                 listener -> begin(lock, new LockWaiters.Waiter(claim, waitNanosOf(request), listener))));
-        var allowed = tables.allow(lock.table, request.getClaim().getLeaseMillis(), RoutedTables.ownCall())
-                .toCompletableFuture();
-        return allowed.state() == Future.State.SUCCESS
-                ? responses
-                : Source.completionStage(allowed).flatMapConcat(done -> responses);
     }
 
     private synchronized AcquireStage.Begun begin(Lock name, LockWaiters.Waiter waiter) {

@@ -20,6 +20,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.LeaseAnswer;
 import io.aitta.proto.record.v1.LeaseQuery;
 import io.aitta.proto.record.v1.LockCommand;
+import io.aitta.proto.record.v1.MutexOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -76,7 +77,7 @@ public record RoutedTables(
     }
 
     /** Completes when the topology covers a claim with this lease: see {@link LockPauses}. */
-    public CompletionStage<?> allow(String table, long leaseMillis, Call call) {
+    CompletionStage<?> allow(String table, long leaseMillis, Call call) {
         return leaseMillis <= pauses().longestMillis(table)
                 ? completedFuture(null)
                 : orchestrator
@@ -107,14 +108,23 @@ public record RoutedTables(
             SlotRange slots = KeySlots.of(LeaseTable.keysOf(operation));
             return step(call, Runnable::run, table -> {
                 byte[] encoded = Operations.encode(operation.setTable(node.validator.settings(table)), null);
-                return node.partitions
-                        .writeAll(
-                                call.inOrder(List.of(Write.toKeys(table.idOf(slots), slots, encoded))),
-                                Acknowledgement.QUORUM,
-                                call.deadlineNanos())
+                var writes = call.inOrder(List.of(Write.toKeys(table.idOf(slots), slots, encoded)));
+                // For each attempt, because a table that takes the name of a dropped one allows nothing yet.
+                return node.allow(name, leaseMillisOfGrant(operation.getMutex()), call)
+                        .thenCompose(allowed ->
+                                node.partitions.writeAll(writes, Acknowledgement.QUORUM, call.deadlineNanos()))
                         .thenApply(done ->
                                 PartitionRequest.outcome(done.getFirst().reply(), Outcome.getDefaultInstance(), call));
             });
+        }
+
+        /** 0 unless the operation can make its claim the holder. */
+        private static long leaseMillisOfGrant(MutexOperation mutex) {
+            return switch (mutex.getStep()) {
+                case ACQUIRE, TRY_ACQUIRE, ADOPT ->
+                    mutex.getClaim().getInfo().getClaim().getLeaseMillis();
+                default -> 0;
+            };
         }
 
         @Override

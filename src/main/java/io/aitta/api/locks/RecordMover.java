@@ -137,9 +137,7 @@ final class RecordMover {
                 .addTo(
                         LeaseSteps.operation(MutexOperation.Step.ADOPT, keys.key(), LeaseSteps.stored(claim)),
                         keys.key());
-        return tables.allow(keys.table(), claim.getLeaseMillis(), call)
-                .thenCompose(allowed -> steps.table().write(adoption))
-                .thenCompose(adopted -> deleteQueue(keys, call));
+        return steps.table().write(adoption).thenCompose(adopted -> deleteQueue(keys, call));
     }
 
     /** Its waiters repeat their calls, and so join the new queue. A lock with a very long name has had none. */

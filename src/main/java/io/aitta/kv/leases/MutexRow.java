@@ -64,6 +64,7 @@ final class MutexRow {
     /** Whether the mutex's own key has the holder's claim. Once it has not, the holder cannot renew. */
     boolean showsHolder() {
         return state.hasHolder()
+                && !state.getIsEvicted()
                 && keys.get(name)
                         .filter(value ->
                                 value.getFields() == 0 && value.getValue().equals(ClaimText.of(holder())))

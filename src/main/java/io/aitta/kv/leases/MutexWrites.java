@@ -84,6 +84,9 @@ public final class MutexWrites {
             return grant(operation.getClaim());
         } else if (mutex.holder().getId().equals(claim.getId())) {
             requireSame(mutex.holder());
+            if (mutex.state.getIsEvicted()) {
+                return LeaseTimers.tenure(State.WAITING);
+            }
             // The earlier call may have delivered its grant, so this one must not withdraw it.
             return grant(operation.getClaim().toBuilder().clearCall().build());
         } else if (waits) {
@@ -127,7 +130,11 @@ public final class MutexWrites {
     }
 
     private void setHolder(StoredClaim holder) {
-        mutex.state.setHolder(sinceNow(holder)).setToken(keys.version()).clearAge();
+        mutex.state
+                .setHolder(sinceNow(holder))
+                .setToken(keys.version())
+                .clearAge()
+                .clearIsEvicted();
         mutex.save();
     }
 
@@ -262,6 +269,8 @@ public final class MutexWrites {
         if (mutex.showsHolder()) {
             keys.delete(mutex.name);
         }
+        mutex.state.setIsEvicted(true);
+        mutex.save();
         // Until this write is applied, a renewal can still succeed.
         return Tenure.newBuilder()
                 .setState(State.HELD)

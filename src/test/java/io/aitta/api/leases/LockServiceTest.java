@@ -328,14 +328,11 @@ class LockServiceTest {
                 assertThat(locking().endLock(end.setClaimId("first").build()).getEnded())
                         .isTrue();
                 assertThat(describe().getLock().getIsEnding()).isTrue();
+                assertThat(granted(acquire(claim("first"), 0)))
+                        .as("a retry of the holder's call")
+                        .isEmpty();
             }
-            default -> {
-                var admin = aitta.client().admin();
-                admin.dropTable(
-                        DropTableRequest.newBuilder().setName(table.name()).build());
-                admin.createTable(
-                        CreateTableRequest.newBuilder().setName(table.name()).build());
-            }
+            default -> dropAndCreate();
         }
 
         assertThat(granted(acquire(claim("early"), 0))).isEmpty();
@@ -343,6 +340,29 @@ class LockServiceTest {
         assertThat(renew(claim("first")).getHeld()).isFalse();
         release(claim("first"));
         assertThat(granted(next)).isPresent();
+    }
+
+    private void dropAndCreate() {
+        var admin = aitta.client().admin();
+        admin.dropTable(DropTableRequest.newBuilder().setName(table.name()).build());
+        admin.createTable(CreateTableRequest.newBuilder().setName(table.name()).build());
+    }
+
+    @Test
+    void aLockThatAWaiterGetsAfterADropIsPausedByTheNextDrop() {
+        granted(acquire(claim("first"))).orElseThrow();
+        var second = waiting(claim("second"));
+        dropAndCreate();
+        release(claim("first"));
+        try {
+            granted(second).orElseThrow();
+        } catch (StatusRuntimeException betweenTheTables) {
+            granted(acquire(claim("second"))).orElseThrow();
+        }
+
+        dropAndCreate();
+
+        assertThat(granted(acquire(claim("third"), 0))).isEmpty();
     }
 
     @Test

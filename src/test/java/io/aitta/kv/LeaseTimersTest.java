@@ -250,7 +250,7 @@ class LeaseTimersTest {
 
     @Test
     void aNodeWithoutMemoryRejectsNewLeasesAndKeepsTheOthers() {
-        state.heap = new HeapBudget(share -> share == HeapShare.WAITERS ? 400 : 1 << 20);
+        state.heap = new HeapBudget(share -> share == HeapShare.WAITERS ? 320 : 1 << 20);
         String first = grant(5_000);
 
         assertThatThrownBy(() -> grant(5_000)).hasMessageContaining("no memory");

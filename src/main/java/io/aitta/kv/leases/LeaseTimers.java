@@ -352,9 +352,9 @@ public final class LeaseTimers {
         }
     }
 
-    /** A quarter of the pool is left to blocked Redis commands. */
+    /** An eighth of the pool is left to blocked Redis commands. */
     public static long limitIn(long poolBytes) {
-        return poolBytes / 4 * 3;
+        return poolBytes / 8 * 7;
     }
 
     // ---- inspection and loads ------------------------------------------------------------------------------------

@@ -31,28 +31,37 @@ class HttpNeedsTest {
     @Test
     void everyHttpRouteNeedsTheSamePermissionAsItsGrpcMethod() throws Exception {
         String token = Tokens.create();
-        var file =
-                Files.write(dir.resolve("tokens"), List.of(TokenFile.line("reader", token, Grant.parse("read-only"))));
-        var reader = new TokenAuthorizer(TokenFile.read(file)).caller("Bearer " + token);
+        String monitorsToken = Tokens.create();
+        var file = Files.write(
+                dir.resolve("tokens"),
+                List.of(
+                        TokenFile.line("reader", token, Grant.parse("read-only")),
+                        TokenFile.line("monitor", monitorsToken, Grant.parse("monitor"))));
+        var authorizer = new TokenAuthorizer(TokenFile.read(file));
+        var reader = authorizer.caller("Bearer " + token);
+        var monitor = authorizer.caller("Bearer " + monitorsToken);
         var admin = AdminProto.getDescriptor().findServiceByName("Admin");
         var routes = ApiRoute.of(admin, (method, request, call) -> null);
         assertThat(routes).isNotEmpty();
         for (ApiRoute route : routes) {
             var method = admin.findMethodByName(route.name());
             var byGrpc = new RpcPermission(method);
-            boolean isForReaders = mayReader(reader, byGrpc, method);
-            RequiredPermission expected = byGrpc.isAudited()
-                    ? RequiredPermission.CHANGE
-                    : isForReaders ? RequiredPermission.READ : RequiredPermission.READ_AS_ADMIN;
+            RequiredPermission expected = RequiredPermission.READ_AS_ADMIN;
+            if (byGrpc.isAudited()) {
+                expected = RequiredPermission.CHANGE;
+            } else if (may(monitor, byGrpc, method)) {
+                expected = RequiredPermission.READ;
+            } else if (may(reader, byGrpc, method)) {
+                expected = RequiredPermission.READ_DATA;
+            }
             assertThat(route.need()).as(route.name()).isEqualTo(expected);
         }
     }
 
-    /** Whether {@code reader}, who may read all tables but do nothing else, may call this method. */
-    private static boolean mayReader(Principal reader, RpcPermission permission, MethodDescriptor method) {
+    private static boolean may(Principal caller, RpcPermission permission, MethodDescriptor method) {
         try {
             permission.require(
-                    reader, DynamicMessage.getDefaultInstance(method.getInputType()), OpenServer.fakeCommands());
+                    caller, DynamicMessage.getDefaultInstance(method.getInputType()), OpenServer.fakeCommands());
             return true;
         } catch (AccessDenied denied) {
             return false;

@@ -31,7 +31,10 @@ class RequestKeysTest {
             }
         }
         // The table of Redis commands decides on Execute. Only a backup of a whole table makes a drop wait.
-        assertThat(forWholeTables).containsExactlyInAnyOrder("Flush", "Execute", "AnnounceBackup");
+        // A list shows what all users of the table hold.
+        assertThat(forWholeTables)
+                .containsExactlyInAnyOrder(
+                        "Flush", "Execute", "AnnounceBackup", "ListLeases", "ListSnapshots", "ListWatches");
     }
 
     @Test

@@ -22,12 +22,7 @@ import io.aitta.proto.v1.TurnNumber;
 public final class Pins {
     private Pins() {}
 
-    /** @param name random, so that no other snapshot has it */
-    public static byte[] take(ByteString name, SlotRange slots, int lifetimeMillis) {
-        return take(Pin.newBuilder().setName(name).setLifetimeMillis(lifetimeMillis), slots);
-    }
-
-    /** @param pin has a name and a lifetime. With a timeout, the snapshot must be {@linkplain #renew renewed} */
+    /** @param pin has a random name and a lifetime. With a timeout, the snapshot must be {@linkplain #renew renewed} */
     public static byte[] take(Pin.Builder pin, SlotRange slots) {
         return encode(PinOperation.newBuilder().setPin(pin).setSlots(SlotRanges.encode(slots)));
     }

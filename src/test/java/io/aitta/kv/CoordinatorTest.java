@@ -20,6 +20,7 @@ import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.StoredValue;
@@ -72,7 +73,8 @@ class CoordinatorTest {
         table.run("mset", a, 1, b, 2);
         table.messages.clear();
 
-        var outcome = table.run(Pins.take(ByteString.copyFromUtf8("name"), SlotRange.ALL, 60_000));
+        var outcome = table.run(Pins.take(
+                Pin.newBuilder().setName(ByteString.copyFromUtf8("name")).setLifetimeMillis(60_000), SlotRange.ALL));
 
         assertThat(outcome.hasPinned()).isFalse();
         assertThat(table.lockRequests()).allMatch(lock -> lock.getPinsCount() == 0);

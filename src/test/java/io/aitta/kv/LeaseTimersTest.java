@@ -17,17 +17,20 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.leases.LeaseReads;
 import io.aitta.kv.leases.LeaseTimers;
+import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Holders;
 import io.aitta.proto.record.v1.LeaseAnswer;
 import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.LeaseOperation.Ending;
 import io.aitta.proto.record.v1.LeaseQuery;
 import io.aitta.proto.record.v1.MutexOperation.Step;
+import io.aitta.proto.record.v1.OpenGeneration;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredLease;
@@ -257,6 +260,26 @@ class LeaseTimersTest {
         assertThat(renew(first)).isEqualTo(State.HELD);
         pass(5_000);
         assertThat(state.heap.usedBytes(HeapShare.WAITERS)).isZero();
+    }
+
+    @Test
+    void aRestoreLogsWhichLeasesWereAliveSoThatASuccessorEndsTheOthers() {
+        String alive = grant(60_000);
+        Holders holders = state.leases().holders();
+        String ended = grant(60_000);
+        state.recoveryEpoch = 1;
+        state.applied.getLoadBuilder().getProgressBuilder().setIsComplete(true);
+        state.reload();
+
+        var open = Operation.newBuilder().setOpen(OpenGeneration.newBuilder().setAlive(holders));
+        state.apply(1, open.build().toByteArray());
+        Holders logged = EffectsCodec.decode(state.entries.getFirst()).getAlive();
+        failOver();
+        state.leases().endLoadedExcept(logged);
+        pass(1_000);
+
+        assertThat(exists(ended)).isFalse();
+        assertThat(renew(alive)).isEqualTo(State.HELD);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,7 +36,8 @@ class TurnPinsTest {
     /** Runs the world for a few seconds, and returns the outcome. */
     private List<Outcome> take(String name) {
         var outcomes = new ArrayList<Outcome>();
-        byte[] pin = Pins.take(ByteString.copyFromUtf8(name), SlotRange.ALL, 60_000);
+        byte[] pin = Pins.take(
+                Pin.newBuilder().setName(ByteString.copyFromUtf8(name)).setLifetimeMillis(60_000), SlotRange.ALL);
         world.coordinator.write(new Evaluator.Request(null, List.of(pin)), (found, index) -> outcomes.addAll(found));
         world.runUntil(() -> false, 3_000);
         return outcomes;

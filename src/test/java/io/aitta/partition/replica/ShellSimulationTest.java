@@ -22,6 +22,7 @@ import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.record.v1.RequestId;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -124,7 +125,10 @@ class ShellSimulationTest {
             var partition = node.ownerOf("k");
             var name = ByteString.copyFromUtf8("name");
             var pinned = new ArrayList<WriteReply>();
-            var pin = Write.toKeys(partition, SlotRange.ALL, Pins.take(name, SlotRange.ALL, 60_000));
+            var pin = Write.toKeys(
+                    partition,
+                    SlotRange.ALL,
+                    Pins.take(Pin.newBuilder().setName(name).setLifetimeMillis(60_000), SlotRange.ALL));
             node.process().orElseThrow().write(pin, SECONDS.toNanos(5), pinned::add);
             // Longer than a checkpoint takes, so that the restart does not replay the pin.
             world.until(world.time.nanos() + SECONDS.toNanos(3));

@@ -25,6 +25,7 @@ import io.aitta.partition.replica.requests.ScanQuery;
 import io.aitta.partition.replica.requests.ScanReply;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -112,7 +113,9 @@ final class SnapshotReader implements ShellRanges.Client {
 
     private CompletionStage<Boolean> pin(ShellNode node, Snapshot snapshot) {
         var process = node.process().orElseThrow();
-        byte[] pin = Pins.take(copyFromUtf8(name + ++taken), snapshot.slots, LIFETIME_MILLIS);
+        byte[] pin = Pins.take(
+                Pin.newBuilder().setName(copyFromUtf8(name + ++taken)).setLifetimeMillis(LIFETIME_MILLIS),
+                snapshot.slots);
         var write = Write.toKeys(node.ownerOf(ROOT), snapshot.slots, pin).from(name.hashCode());
         return process.router
                 .writeAll(List.of(write), Acknowledgement.QUORUM, process.deadline(DEADLINE))

@@ -20,7 +20,6 @@ import java.time.Duration;
 import java.util.HexFormat;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -118,7 +117,7 @@ final class Holdings {
      * separate entries, because a client can take over a lease that it holds already.
      */
     @GuardedBy("this")
-    private final Map<Holding, Supplier<CompletableFuture<?>>> open = new IdentityHashMap<>();
+    private final IdentityHashMap<Holding, Supplier<CompletableFuture<?>>> open = new IdentityHashMap<>();
 
     @GuardedBy("this")
     private boolean isClosed;

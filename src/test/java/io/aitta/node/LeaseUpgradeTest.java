@@ -80,8 +80,8 @@ class LeaseUpgradeTest {
         DataFixturesTest.run(dir, node, "table create dropped");
         String held = leaseWithKey("held", HOUR);
         long token = acquire("jobs", "leader", "old").orElseThrow();
-        acquire("jobs", "wiped", "old").orElseThrow();
-        acquire("dropped", "leader", "old").orElseThrow();
+        assertThat(acquire("jobs", "wiped", "old")).isPresent();
+        assertThat(acquire("dropped", "leader", "old")).isPresent();
         var waiter = locking.acquire(request("jobs", "leader", "waiter").build());
         waiter.next();
         kv.delete(DeleteRequest.newBuilder()

@@ -92,6 +92,6 @@ final class LeaseTimer {
 
     /** What the timer takes on the heap. */
     long bytes() {
-        return 256 + name.row().size() + name.claim().length();
+        return 256L + name.row().size() + name.claim().length();
     }
 }

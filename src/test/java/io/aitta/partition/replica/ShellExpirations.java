@@ -20,7 +20,6 @@ import io.aitta.proto.record.v1.Outcome;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
@@ -29,7 +28,7 @@ final class ShellExpirations {
     private static final long INTERVAL = 100 * MILLI;
 
     private final ShellWorld world;
-    private final Map<ShellProcess, Expirations> byProcess = new IdentityHashMap<>();
+    private final IdentityHashMap<ShellProcess, Expirations> byProcess = new IdentityHashMap<>();
     private final Set<LeaseTimers> seenTimers = Collections.newSetFromMap(new IdentityHashMap<>());
     private final Set<String> closed = new HashSet<>();
     private boolean isStopped;

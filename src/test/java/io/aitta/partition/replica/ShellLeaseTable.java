@@ -110,6 +110,6 @@ record ShellLeaseTable(ShellWorld world, ShellProcess process, String name) impl
                             }
                             throw unavailable();
                         },
-                        process.virtual::execute);
+                        process.virtual);
     }
 }

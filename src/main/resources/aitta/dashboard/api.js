@@ -87,8 +87,8 @@ async function call(address, post) {
 
 /** Returns `{problem}`: why the node is not ready, in the words of its probe and its log. It is undefined if the node is ready. */
 export async function askReadiness() {
-  const { body } = await send(new URL('ready', document.baseURI));
-  return { problem: /^not ready: (.*)/s.exec(body.trim())?.[1] };
+  const { response, body } = await send(new URL('ready', document.baseURI));
+  return { problem: response.ok ? undefined : (/^not ready: (.+)/s.exec(body.trim())?.[1] ?? `its probe responds with HTTP ${response.status}`) };
 }
 
 async function send(address, options = {}) {
@@ -128,7 +128,8 @@ function kindOf(status, json) {
 
 /**
  * Polls one resource, one request at a time. It waits while the page is hidden or paused, and after a response
- * for at least four times as long as that took, unless the feed is `steady`.
+ * for at least four times as long as that took. A `steady` feed does not back off. It also polls while the page is paused, but
+ * then only to notice a failure.
  */
 export class Feed {
   /**
@@ -167,9 +168,12 @@ export class Feed {
     this.running = true;
     const begun = performance.now();
     try {
-      this.data = await this.request();
+      const data = await this.request();
+      if (!(this.steady && Feed.paused && this.data)) {
+        this.data = data;
+        this.at = Date.now();
+      }
       this.error = null;
-      this.at = Date.now();
     } catch (failure) {
       if (!(failure instanceof ApiError)) {
         throw failure;
@@ -187,17 +191,26 @@ export class Feed {
     if (this.again) {
       this.again = false;
       this.timer = setTimeout(() => this.refresh(), 0);
-    } else if (!Feed.resting()) {
+    } else if (!this.#isResting()) {
       const backoff = this.steady ? 0 : this.tookMillis * (SHARE - 1);
       const interval = this.error ? Math.min(this.everyMillis, RETRY_MILLIS) : this.everyMillis;
       const rest = LASTING.has(this.error?.kind) ? LASTING_MILLIS : Math.max(interval, backoff);
-      this.timer = setTimeout(() => (Feed.resting() ? undefined : this.refresh()), rest);
+      this.timer = setTimeout(() => (this.#isResting() ? undefined : this.refresh()), rest);
+    }
+  }
+
+  #isResting() {
+    return document.hidden || (Feed.paused && !this.steady);
+  }
+
+  /** Ends a rest, if its reason is gone. */
+  wake() {
+    if (!this.#isResting()) {
+      this.refresh();
     }
   }
 
   static paused = false;
 
   static wokeAt = 0;
-
-  static resting = () => Feed.paused || document.hidden;
 }

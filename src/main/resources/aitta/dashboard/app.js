@@ -1,6 +1,7 @@
 // The entry point: polls the node, and passes its responses to the views.
 
 import { ask, askReadiness, denies, Feed, hasToken, maySendToken, useToken } from './api.js';
+import { followAnchor } from './anchor.js';
 import { Balance, ranked } from './balance.js';
 import { GAP_MILLIS, LineChart, marksLegend, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
@@ -47,7 +48,7 @@ const feeds = {
   partitions: new Feed('partitions', 2000, livePartitions, told),
   info: new Feed('info', 1000, () => ofAllTables('info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined, events: true }), toldInfo),
   migrations: new Feed('migrations', 2000, () => ofAllTables('migrations', { ended: true }), told),
-  top: new Feed('top', 3000, () => ofAllTables('top', { limit: TOP_ENTRIES, order: byId('top-order').value }), told),
+  top: new Feed('top', 3000, () => ofAllTables('top', { limit: TOP_ENTRIES, order: byId('top-order').value }), toldTop),
   slowLog: new Feed('slow-log', 3000, () => ofAllTables('slow-log', { limit: SLOW_REQUESTS }), told),
 };
 
@@ -104,6 +105,13 @@ function toldInfo(feed) {
     }
     samples.add(now, chartValues(traffic, maxLag(feed.data), nodes.filter((status) => status.process).map((status) => [status.node, status.process])));
     sampledAt = now;
+  }
+  told(feed);
+}
+
+function toldTop(feed) {
+  if (feed.data && !feed.error) {
+    topLists.remember(feed.data, feed.at);
   }
   told(feed);
 }
@@ -232,7 +240,7 @@ function show() {
     showMigrations(feeds.migrations.data);
   }
   if (feeds.top.data) {
-    topLists.show(feeds.top.data, byId('top-order').value);
+    topLists.show(feeds.top.data, byId('top-order').value, byId('top-when').value === 'peak');
   }
   if (feeds.slowLog.data) {
     slowLog.show(feeds.slowLog.data);
@@ -362,10 +370,10 @@ function showAttention() {
   const view = { nodes, partitions: partitionsNow(), topology: feeds.topology.data, counts: counts(), liveCounts: feeds.info.data?.counts, minorityWarning: minorityWarning() };
   const found = [...pageAlerts(), ...(nodes.length > 0 ? attention(view) : []), ...expiringCertificates(feeds.info.data)];
   found.sort((a, b) => (a.kind === b.kind ? 0 : a.kind === 'bad' ? -1 : 1));
-  const make = () => el('li');
+  const make = (one) => el('li', {}, el('span'), ...(one.offersOtherNodes ? linksToOtherNodes() : []));
   follow(byId('attention'), found, (one) => one.key, make, (element, one) => {
     attribute(element, 'data-kind', one.kind);
-    text(element, one.text);
+    text(element.firstChild, one.text);
   });
   const bad = found.filter((one) => one.kind === 'bad').length;
   document.title = `${bad > 0 ? `(${bad}) ` : ''}Aitta`;
@@ -417,6 +425,13 @@ function showConnection() {
 }
 
 /** The page talks to one node only, and remembers the addresses of the others. */
+function linksToOtherNodes() {
+  const nodes = listedNodes();
+  const others = membersOf(nodes).map((node) => [node.id, httpEndpointOf(node, nodes)]).filter(([, address]) => address && address !== location.host);
+  const links = others.flatMap(([id, address]) => [' ', el('a', { href: `${location.protocol}//${address}/` }, id)]);
+  return links.length > 0 ? [' Try another node:', ...links] : [];
+}
+
 function showLost(lost, at) {
   const place = byId('lost');
   if (place.hidden !== lost) {
@@ -424,11 +439,8 @@ function showLost(lost, at) {
   }
   place.hidden = !lost;
   if (lost) {
-    const nodes = feeds.topology.data?.nodes ?? [];
-    const others = nodes.map((node) => [node.id, httpEndpointOf(node, nodes)]).filter(([, address]) => address && address !== location.host);
-    const links = others.flatMap(([id, address]) => [' ', el('a', { href: `${location.protocol}//${address}/` }, id)]);
     const seen = at ? ` The data shown is from ${clock(at)}.` : '';
-    place.replaceChildren(`${location.host} does not respond.${seen}`, ...(links.length > 0 ? [' Try another node:', ...links] : []));
+    place.replaceChildren(`${location.host} does not respond.${seen}`, ...linksToOtherNodes());
   }
 }
 
@@ -501,12 +513,18 @@ byId('token-cancel').addEventListener('click', () => dialog.close());
 byId('token-forget').addEventListener('click', () => haveToken(''));
 byId('token-form').addEventListener('submit', (event) => {
   event.preventDefault();
-  haveToken(byId('token-input').value.trim());
+  const token = byId('token-input').value.trim();
+  if (/^[ -~]*$/.test(token)) {
+    haveToken(token);
+  } else {
+    askForToken('That is not a token: it has a character outside ASCII. Copy it again.');
+  }
 });
 
 // ---- begin -------------------------------------------------------------------------------------------------------------
 
 byId('top-order').addEventListener('change', () => feeds.top.refresh());
+byId('top-when').addEventListener('change', show);
 byId('pause').addEventListener('click', () => {
   Feed.paused = !Feed.paused;
   attribute(byId('pause'), 'aria-pressed', String(Feed.paused));
@@ -516,13 +534,12 @@ byId('pause').addEventListener('click', () => {
 document.addEventListener('visibilitychange', wake);
 
 function wake() {
-  if (!Feed.resting()) {
-    Feed.wokeAt = Date.now();
-    Object.values(feeds).forEach((feed) => feed.refresh());
-  }
+  Feed.wokeAt = Date.now();
+  Object.values(feeds).forEach((feed) => feed.wake());
   showState();
 }
 
 document.querySelectorAll('[data-feeds] h2').forEach((title) => title.after(freshnessChip()));
+followAnchor();
 setInterval(() => document.hidden || showState(), 1000);
 wake();

@@ -88,10 +88,11 @@ export class DiskUsage {
 
   async measure() {
     const button = byId('disk-measure');
-    if (button.disabled) {
+    if (button.ariaDisabled === 'true') {
       return;
     }
-    button.disabled = true;
+    // A disabled button would lose the focus.
+    button.ariaDisabled = 'true';
     text(byId('disk-summary'), 'measuring…');
     try {
       this.show(await ask('disk-usage', { table: byId('disk-table').value, prefix: byId('disk-prefix').value, limit: ENTRIES }));
@@ -101,7 +102,7 @@ export class DiskUsage {
       text(byId('disk-summary'), '');
       notice('disk', isDenied ? 'quiet' : 'bad', isDenied ? `Only administrators of all tables may see this (${failure.message}).` : failure.message);
     } finally {
-      button.disabled = false;
+      button.ariaDisabled = null;
     }
   }
 

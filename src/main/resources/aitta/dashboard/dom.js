@@ -75,6 +75,15 @@ export function follow(parent, items, keyOf, make, update) {
   rows.set(parent, now);
 }
 
+/** Closes the details of a row, which cover their list on a narrow screen, and returns the focus to what has opened them. */
+export function closeButton(close, opener) {
+  const onclick = () => {
+    close();
+    opener?.focus();
+  };
+  return el('button', { type: 'button', class: 'close', onclick }, 'Close');
+}
+
 /** Fills a choice of tables. The first is preselected, so the system tables come last. */
 export function offerTables(select, tables) {
   const isSystem = (table) => Number(table.name.startsWith('_'));

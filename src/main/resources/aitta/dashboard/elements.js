@@ -2,7 +2,7 @@
 
 import { ask, ApiError } from './api.js';
 import { attribute, el, ListTable, text } from './dom.js';
-import { bytes, count, number, plural, span } from './format.js';
+import { bytes, count, number, plural, span, verbatim } from './format.js';
 
 const PAGE = 50;
 
@@ -18,7 +18,7 @@ export function tickExpiries() {
 /** An item as text. A shortened one says how large it is. */
 function item(one) {
   const rest = one.shortened ? el('span', { class: 'quiet' }, `… (${bytes(one.size)})`) : null;
-  return number(one.size) === 0 ? el('span', { class: 'quiet' }, '(empty)') : el('code', {}, one.text, rest);
+  return number(one.size) === 0 ? el('span', { class: 'quiet' }, '(empty)') : el('code', {}, verbatim(one.text), rest);
 }
 
 function fields({ items, items_left_out }) {

@@ -84,6 +84,12 @@ const LINE_ESCAPES = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 /** A key or value on one line. The API has already escaped backslashes (`\\`) and unreadable bytes (`\xHH`). */
 export const visible = (notation) => notation.replace(/[\n\r\t]/g, (character) => LINE_ESCAPES[character]);
 
+/** Whether a value in the API's notation has escaped bytes. */
+export const isBinary = (notation) => notation.replaceAll('\\\\', '').includes('\\');
+
+/** A value as it is stored. One with escaped bytes keeps its doubled backslashes, which tell the text `\xff` from that byte. */
+export const verbatim = (notation) => (isBinary(notation) ? notation : notation.replaceAll('\\\\', '\\'));
+
 /** The inverse of `visible`, so that a key can be typed as it is shown. */
 export const typed = (line) => line.replace(/\\./g, (escape) => Object.keys(LINE_ESCAPES).find((character) => LINE_ESCAPES[character] === escape) ?? escape);
 

@@ -1,7 +1,7 @@
 // What clients hold in a table: locks, leases, snapshots and watches. A listing reads all partitions, so this panel never polls.
 
 import { ApiError, ask, query } from './api.js';
-import { attribute, byId, el, ListTable, notice, offerTables, text } from './dom.js';
+import { attribute, byId, closeButton, el, ListTable, notice, offerTables, text } from './dom.js';
 import { base64Of, clock, count, keyText, millis, number, printable, span } from './format.js';
 import { facts } from './map.js';
 
@@ -303,9 +303,13 @@ export class Holders {
       this.told(failure);
     };
     this.description = new Pages((page) => query(this.#path(path), { ...request, ...page }), show, fail);
-    this.detail.replaceChildren(head, items, problem, this.description.element);
+    const close = () => {
+      this.description?.drop();
+      this.detail.hidden = true;
+    };
+    this.detail.replaceChildren(closeButton(close, document.activeElement), head, items, problem, this.description.element);
     this.detail.hidden = false;
-    // On a narrow screen, the details are below the list.
+    this.detail.scrollTop = 0;
     this.detail.scrollIntoView({ block: 'nearest', behavior: 'instant' });
   }
 }

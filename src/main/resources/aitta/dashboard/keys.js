@@ -1,9 +1,9 @@
 // The key browser. It reads from the nearest replicas, and shows what it gets as text only.
 
 import { ask, ApiError, denies, remember, remembered } from './api.js';
-import { byId, el, ListTable, notice, offerTables, text } from './dom.js';
+import { attribute, byId, closeButton, el, ListTable, notice, offerTables, text } from './dom.js';
 import { ElementPages, expiry } from './elements.js';
-import { bytes, clock, count, number, typed, visible } from './format.js';
+import { bytes, clock, count, isBinary, number, typed, verbatim, visible } from './format.js';
 import { facts } from './map.js';
 
 const PAGE = 50;
@@ -13,7 +13,7 @@ const MAX_KEYS = 1000;
 const SEARCH = 'aitta-key-search';
 
 const isString = (one) => one.type === 'string';
-const shown = (one) => (isString(one) ? [one.value] : (one.elements ?? [])).map(visible).join(', ');
+const shown = (one) => (isString(one) ? [one.value] : (one.elements ?? [])).map(verbatim).map(visible).join(', ');
 const isPartial = (one) => one.fields > (one.elements ?? []).length;
 const length = (one) => `${count(one.fields)} ${Number(one.fields) === 1 ? 'element' : 'elements'}`;
 
@@ -140,16 +140,19 @@ export class KeyBrowser {
   }
 
   #button(one) {
-    return el('button', { type: 'button', class: 'key', onclick: () => this.#show(one) }, visible(one.key) || '(empty)');
+    return el('button', { type: 'button', class: 'key', onclick: (event) => this.#show(one, event.currentTarget) }, visible(one.key) || '(empty)');
   }
 
-  #show(one) {
+  #show(one, opener) {
+    attribute(this.detail, 'data-empty', !one);
     if (!one) {
       this.detail.replaceChildren(el('p', { class: 'quiet' }, 'Choose a key to see more of it.'));
       return;
     }
     const cut = one.shortened ? [el('p', { class: 'quiet' }, `Only the beginning of ${bytes(one.value_size)} is shown; “aitta get” shows the whole value.`)] : [];
+    const binary = isString(one) && isBinary(one.value) ? [el('p', { class: 'quiet' }, 'The value is not plain text: \\xff stands for a byte, and \\\\ for a backslash.')] : [];
     this.detail.replaceChildren(
+      closeButton(() => this.#show(null), opener),
       el('h3', {}, 'Key'),
       el('pre', {}, visible(one.key)),
       facts([
@@ -161,10 +164,11 @@ export class KeyBrowser {
         ['Expires', expires(one)],
       ]),
       el('h3', {}, isString(one) ? 'Value' : 'Elements'),
-      isString(one) ? el('pre', {}, one.value) : new ElementPages(this.query.table, one, (failure) => this.told?.(failure)).element,
+      isString(one) ? el('pre', {}, verbatim(one.value)) : new ElementPages(this.query.table, one, (failure) => this.told?.(failure)).element,
       ...cut,
+      ...binary,
     );
-    // On a narrow screen, the details are below the list.
+    this.detail.scrollTop = 0;
     this.detail.scrollIntoView({ block: 'nearest', behavior: 'instant' });
   }
 }

@@ -116,7 +116,7 @@ export function flagOf(replica, partition, nodes) {
 
 const endOf = (maintenance) => new Date(number(maintenance.end_millis)).toLocaleString();
 
-/** The alerts to show: `[{kind: bad | warn, key, text}]`. */
+/** The alerts to show: `[{kind: bad | warn, key, text, offersOtherNodes?}]`. */
 export function attention({ nodes, partitions, topology, counts, liveCounts, minorityWarning }) {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const found = [];
@@ -129,7 +129,8 @@ export function attention({ nodes, partitions, topology, counts, liveCounts, min
   };
   if (minorityWarning) {
     // This node may be cut off, and then everything else that it could report is wrong.
-    tell('bad', 'minority', minorityWarning.replace(' (--endpoints)', ''));
+    const text = 'This node reaches no majority of the nodes. Either it is cut off from them, or they are down.';
+    found.push({ kind: 'bad', key: 'minority', text, offersOtherNodes: true });
     aboutPartitions('bad', counts, 'without_quorum', 'without a quorum, as this node sees it');
     return found;
   }

@@ -195,8 +195,13 @@ const TOP_MEASURES = {
   TOP_ORDER_TIME: 'execution_millis_per_second',
 };
 
+/** As far back as the charts reach. */
+const TOP_MEMORY_MILLIS = 15 * 60_000;
+
 export class TopLists {
   constructor() {
+    /** The nodes count only the last ten seconds, so the page keeps their responses. */
+    this.past = [];
     this.lists = Object.entries(TOP_LISTS).map(([field, label]) => {
       const table = el('table', { id: `top-${field}` });
       const place = el('div', { hidden: true }, el('div', { class: 'scroller' }, table));
@@ -217,12 +222,21 @@ export class TopLists {
     });
   }
 
-  show(data, order) {
+  remember(data, at) {
+    this.past = [...this.past.filter((one) => at - one.at < TOP_MEMORY_MILLIS), { data, at }];
+  }
+
+  /** @param atPeak whether to show the busiest of the remembered responses instead of the newest */
+  show(newest, order, atPeak) {
     const measure = TOP_MEASURES[order];
+    const loadOf = (one) => number(one.data.total?.[measure]);
+    const peak = atPeak ? this.past.toSorted((a, b) => loadOf(b) - loadOf(a))[0] : undefined;
+    const data = peak?.data ?? newest;
+    const when = peak ? `the ten seconds before ${clock(peak.at)}, the busiest that this page has seen since ${clock(this.past[0].at)}` : 'the last ten seconds';
     const whole = number(data.total?.[measure]);
     const requests = number(data.total?.requests_per_second);
     const silent = data.silent_nodes?.length > 0 ? `, without ${data.silent_nodes.join(', ')}` : '';
-    text(byId('top-summary'), `${requests > 0 ? `about ${short(requests)} requests a second` : 'no requests'} in the last ten seconds${silent}`);
+    text(byId('top-summary'), `${requests > 0 ? `about ${short(requests)} requests a second` : 'no requests'} in ${when}${silent}`);
     for (const { field, place, list } of this.lists) {
       const entries = (data[field] ?? []).map((one) => ({ ...one, share: whole > 0 ? number(one[measure]) / whole : 0 }));
       place.hidden = entries.length === 0;

@@ -132,6 +132,50 @@ class DashboardFaultsIT extends DashboardInBrowser {
     }
 
     @Test
+    void aPausedPageNoticesThatItsNodeIsGone() {
+        open();
+        page.evaluate("one('#pause').click()");
+        int before = page.sent().size();
+        Await.until(
+                "the paused page polls twice",
+                SLOW_LIMIT,
+                () -> page.sent().stream()
+                                .skip(before)
+                                .filter(sent -> sent.url().endsWith("/nodes"))
+                                .count()
+                        >= 2);
+        page.respond("", Page.Instead.REFUSAL);
+        page.await("said('#connection-text') === 'paused, no connection' && one('#lost').checkVisibility()");
+        page.await(areMarked("[data-tile=\"Nodes up\"]", "stale"));
+    }
+
+    @Test
+    void aProbeThatFailsWithAnyTextEndsLive() {
+        page.respond("/ready", new Page.Instead(502, "Bad Gateway"));
+        open();
+        page.await("said('#connection-text') === 'not ready' && said('#attention').includes('HTTP 502')");
+    }
+
+    @Test
+    void aNodeInAMinorityLinksToTheOthers() {
+        stub("/nodes", api("nodes").put("minority_warning", "ask one of them (--endpoints)"));
+        open();
+        page.await("said('#attention').includes('This node reaches no majority')");
+        assertThat(page.texts("#attention a")).containsExactly("n2", "n3");
+        assertThat(page.evaluate("one('#attention a').href").asText()).isEqualTo(pageOf(cluster.node(2)));
+    }
+
+    @Test
+    void aTokenThatNoHeaderCanCarryIsRejectedInItsDialog() {
+        open();
+        page.evaluate("one('#token').click()");
+        page.type("secr€t");
+        page.press("Enter");
+        page.await("one('#token-dialog').open && said('#token-why').includes('outside ASCII')");
+        assertThat(page.evaluate("JSON.stringify(sessionStorage)").asText()).doesNotContain("secr");
+    }
+
+    @Test
     void aNodeThatIsNotReadySaysWhy() {
         page.respond("/ready", new Page.Instead(500, "not ready: the node has not joined the <b>cluster\n"));
         open();

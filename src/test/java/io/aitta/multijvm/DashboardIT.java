@@ -201,6 +201,49 @@ class DashboardIT extends DashboardInBrowser {
     }
 
     @Test
+    void aSpikeStaysInTheTopLists() {
+        var spike = DevTools.JSON.createObjectNode();
+        spike.withObject("/total").put("requests_per_second", 1e9);
+        spike.withArray("/keys").addObject().put("name", "spike").put("requests_per_second", 1e9);
+        stub("/top", spike);
+        open();
+        page.await("said('#top-keys code') === 'spike'");
+        page.respondNothing();
+        page.await("said('#top-keys code') !== 'spike'", Cluster.READY_LIMIT);
+
+        page.evaluate("(one('#top-when').value = 'peak', one('#top-when').dispatchEvent(new Event('change')))");
+
+        assertThat(page.text("#top-keys code")).isEqualTo("spike");
+        assertThat(page.text("#top-summary")).contains("the busiest");
+    }
+
+    @Test
+    void measuringTheDiskKeepsTheFocus() {
+        page.respond("/disk-usage", Page.Instead.SILENCE);
+        open();
+        page.evaluate("one('#disk-measure').focus()");
+        page.press("Enter");
+        page.await("said('[data-for=\"disk\"]').includes('no response')");
+        assertThat(focused()).isEqualTo("disk-measure");
+    }
+
+    @Test
+    void thePanelOfTheAddressIsInViewAfterAReloadAndAfterBack() {
+        String isInView =
+                "[one('#keys-title').getBoundingClientRect()].every((box) => box.top > 0 && box.bottom < innerHeight)";
+        page.size(1360, 600, false);
+        page.open(pageOf(cluster.node(1)) + "#keys");
+        page.reload();
+        page.await("all('#cluster-map .cell').length > 0 && said('#top-summary') !== '' && " + isInView);
+
+        page.evaluate("one('nav a[href=\"#nodes\"]').click()");
+        page.await("!" + isInView);
+        page.evaluate("one('#tables').style.minHeight = '3000px'");
+        page.evaluate("history.back()");
+        page.await("location.hash === '#keys' && " + isInView);
+    }
+
+    @Test
     void theDiskIsMeasuredOnlyOnRequestAndAPrefixCanBeOpened() {
         String name = stage.ownTable();
         var table = cluster.client(CLIENT_LIMIT).table(name);
@@ -215,7 +258,7 @@ class DashboardIT extends DashboardInBrowser {
 
         Await.until("all keys were read", Cluster.READY_LIMIT, () -> {
             page.click("#disk-measure");
-            page.await("!one('#disk-measure').disabled");
+            page.await("!one('#disk-measure').ariaDisabled");
             return page.text("#disk-summary").matches("as of .*: 3 keys .* all read");
         });
 

@@ -110,6 +110,38 @@ class DashboardKeysIT extends DashboardInBrowser {
     }
 
     @Test
+    void backslashesAreDoubledOnlyBesideEscapedBytes() {
+        var table = stage.ownTable();
+        var client = cluster.client(CLIENT_LIMIT).table(table);
+        String json = "{\"path\": \"C:\\\\temp\\\\x41\"}";
+        client.set("text", json).await();
+        client.set("binary", "\\\0").await();
+        client.execute("HSET", "hash", "field", "C:\\temp").await();
+        client.execute("HEXPIRE", "hash", "86400", "FIELDS", "1", "field").await();
+        client.execute("HSET", "hash", "last", "write").await();
+        open();
+
+        find(table, "text");
+        assertThat(page.text("#keys-list .cut")).isEqualTo(json);
+        page.evaluate("one('#keys-list .key').click()");
+        assertThat(page.texts("#keys-detail pre")).endsWith(json);
+
+        find(table, "binary");
+        page.evaluate("one('#keys-list .key').click()");
+        assertThat(page.texts("#keys-detail pre")).endsWith("\\\\\\x00");
+        assertThat(page.text("#keys-detail")).contains("not plain text");
+
+        Await.until("the nearest replica has all fields", () -> {
+            find(table, "hash");
+            return page.text("#keys-list .cut").contains("last");
+        });
+        assertThat(page.text("#keys-list .cut"))
+                .as("without the field's expiry time")
+                .isEqualTo("field C:\\temp, last write");
+        assertThat(cellsOf("hash")).contains("C:\\temp");
+    }
+
+    @Test
     void aFailedSearchLeavesNoRowsOfTheOneBefore() {
         stubOneKey(60_000);
         open();

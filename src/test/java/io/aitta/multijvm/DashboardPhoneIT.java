@@ -1,5 +1,7 @@
 package io.aitta.multijvm;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.Await;
 import java.nio.file.Path;
@@ -47,6 +49,30 @@ class DashboardPhoneIT extends DashboardInBrowser {
                   return one('#inspector').contains(document.elementFromPoint(box.x + 8, box.y + 8));
                 })()""");
         page.screenshot(Path.of("target", "phone-map.png"));
+    }
+
+    @Test
+    void theDetailsOfAKeyOpenBesideItAndCloseAgain() {
+        var scan = DevTools.JSON.createObjectNode();
+        for (int i = 0; i < 50; i++) {
+            scan.withArray("/keys")
+                    .addObject()
+                    .put("key", "key-" + i)
+                    .put("value", "v")
+                    .put("type", "string");
+        }
+        stub("/scan", scan);
+        openOnAPhone();
+        find("default", "");
+        page.evaluate("one('#keys-list .key').scrollIntoView({behavior: 'instant'})");
+
+        page.evaluate("one('#keys-list .key').click()");
+        page.await(isInSight("#keys-detail .close") + " && " + isInSight("#keys-list .key"));
+        page.screenshot(Path.of("target", "phone-key.png"));
+
+        page.evaluate("one('#keys-detail .close').click()");
+        assertThat(isSo("document.activeElement === one('#keys-list .key') && !one('#keys-detail pre')"))
+                .isTrue();
     }
 
     private static ObjectNode slowLogOf(List<String> tables) {

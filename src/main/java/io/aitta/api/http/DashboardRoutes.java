@@ -40,6 +40,7 @@ public final class DashboardRoutes {
             "icon.svg",
             "theme.js",
             "app.js",
+            "anchor.js",
             "api.js",
             "balance.js",
             "chart.js",

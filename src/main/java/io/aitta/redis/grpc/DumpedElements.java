@@ -58,7 +58,14 @@ public record DumpedElements(CommandService redis) implements ElementBrowser {
 
     @Override
     public CompletionStage<List<Element>> first(String table, ByteString key, ValueType type, int limit, Call call) {
-        return page(table, key, type, ByteString.EMPTY, limit, call).thenApply(ElementCodec.Page::elements);
+        return page(table, key, type, ByteString.EMPTY, limit, call)
+                .thenApply(page -> page.elements().stream()
+                        .map(element -> withoutExpiry(type, element))
+                        .toList());
+    }
+
+    private static Element withoutExpiry(ValueType type, Element element) {
+        return type == ValueType.VALUE_TYPE_HASH ? new Element(element.items().subList(0, 2)) : element;
     }
 
     /**
@@ -148,10 +155,9 @@ public record DumpedElements(CommandService redis) implements ElementBrowser {
 
     private static BrowsedElement shown(ValueType type, Element element) {
         var shown = BrowsedElement.newBuilder();
-        var items = element.items();
+        var items = withoutExpiry(type, element).items();
         if (type == ValueType.VALUE_TYPE_HASH && element.expiresAtMillis() > 0) {
             shown.setExpiresAtMillis(element.expiresAtMillis());
-            items = items.subList(0, 2);
         }
         int maxBytes = type == ValueType.VALUE_TYPE_JSON ? DOCUMENT_BYTES : ITEM_BYTES;
         items.stream()

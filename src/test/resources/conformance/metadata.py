@@ -302,17 +302,19 @@ class Leases(Case):
             self.assertEqual((registration.registered, table.get("agent")), (False, None))
 
     def test_the_service_discovery_of_the_guide(self):
-        code = re.search(r"(?s)```python\n(with table.lease.*?)```", Path(__file__).with_name("metadata.md").read_text(encoding="utf-8"))[1]
+        code = re.search(r"(?s)```python\n(with table.register.*?)```", Path(__file__).with_name("metadata.md").read_text(encoding="utf-8"))[1]
         self.assertLessEqual(len(list(filter(None, code.splitlines()))), 10)
         register, follow = code.split("\n\n")
 
         with ThreadPoolExecutor(2) as threads, aitta.Client(NODE, timeout=120) as other:
-            instance, caller = {"table": other.table(NAME), "name": "a", "address": "a:25"}, {"table": other.table(NAME)}
+            stop = threading.Event()
+            instance = {"table": other.table(NAME), "name": "a", "address": "a:25", "serve": lambda: stop.wait(120)}
+            caller = {"table": other.table(NAME), "print": lambda *words: None}
             threads.submit(exec, register, instance)
             until(lambda: table.exists("mail/a"))
             threads.submit(exec, follow, caller)
             until(lambda: caller.get("addresses") == {b"mail/a": b"a:25"})
-            instance["lease"].revoke()
+            stop.set()
             until(lambda: caller["addresses"] == {})
 
 

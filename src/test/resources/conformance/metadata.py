@@ -8,6 +8,7 @@ import os
 import random
 import re
 import sys
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor

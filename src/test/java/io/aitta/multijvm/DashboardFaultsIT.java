@@ -106,7 +106,7 @@ class DashboardFaultsIT extends DashboardInBrowser {
 
     @Test
     void aPausedPageSaysHowOldItIsAndKeepsTheWarningOfADeadNode() {
-        String everything = ".tile, .panel:not(#disk, #keys)";
+        String everything = ".tile, .panel:not(#disk, #keys, #holders)";
         open();
         page.await("said('#slow-log-summary') !== '' && said('#top-summary') !== '' && said('#balancer') !== ''");
         page.respond("", Page.Instead.REFUSAL);

@@ -67,8 +67,8 @@ class DashboardPhoneIT extends DashboardInBrowser {
         page.evaluate("one('#keys-list .key').scrollIntoView({behavior: 'instant'})");
 
         page.evaluate("one('#keys-list .key').click()");
-        page.await(isInSight("#keys-detail .close") + " && " + isInSight("#keys-list .key"));
         page.screenshot(Path.of("target", "phone-key.png"));
+        page.await(isInSight("#keys-detail .close") + " && " + isInSight("#keys-list .key"));
 
         page.evaluate("one('#keys-detail .close').click()");
         assertThat(isSo("document.activeElement === one('#keys-list .key') && !one('#keys-detail pre')"))

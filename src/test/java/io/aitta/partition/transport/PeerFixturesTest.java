@@ -16,6 +16,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.platform.config.CborMessage;
 import io.aitta.platform.health.Heartbeat;
 import io.aitta.proto.record.v1.DataProto;
+import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SearchProto;
@@ -180,6 +181,7 @@ class PeerFixturesTest {
         for (FileDescriptor file : List.of(
                 Operation.getDescriptor().getFile(),
                 DataProto.getDescriptor(),
+                LeaseOperation.getDescriptor().getFile(),
                 SearchProto.getDescriptor(),
                 StreamProto.getDescriptor(),
                 NodeReport.getDescriptor().getFile(),

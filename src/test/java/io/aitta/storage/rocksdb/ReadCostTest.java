@@ -7,6 +7,7 @@ import io.aitta.Await;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.EvaluatorBuilder;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
@@ -186,8 +187,7 @@ class ReadCostTest {
                         .mapToObj(i -> Operations.set(utf8("k" + i), utf8("v"), 10 + i, null))
                         .toArray(byte[][]::new));
         assertThat(replica.nextExpiryMillis()).hasValue(11);
-        engine.db().getPerfContext().reset();
-        Entries.apply(replica, 13, List.of(Operations.removeExpired(100)));
+        sweep(13, 100);
         assertThat(replica.nextExpiryMillis()).hasValue(14);
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(1L, 7L);
     }
@@ -200,10 +200,17 @@ class ReadCostTest {
                         .mapToObj(i -> Operations.set(utf8("k" + i), utf8("v"), 10 + i, null))
                         .toArray(byte[][]::new));
         assertThat(replica.nextExpiryMillis()).hasValue(11);
-        engine.db().getPerfContext().reset();
-        Entries.apply(replica, 5_000, List.of(Operations.removeExpired(10)));
+        sweep(5_000, 10);
         assertThat(replica.nextExpiryMillis()).hasValue(21);
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(1L, 21L);
+    }
+
+    /** Resets the counters after the primary has begun its term, in which it looks for leases once. */
+    private void sweep(long nowMillis, int maxKeys) {
+        var evaluator = new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
+        engine.db().getPerfContext().reset();
+        var result = evaluator.evaluate(List.of(Operations.removeExpired(maxKeys)), nowMillis, Long.MAX_VALUE);
+        replica.apply(replica.applyState().getAppliedIndex() + 1, 1, result.entry());
     }
 
     /** This is like a queue: the first keys are removed, and a search for the next one begins before them. */

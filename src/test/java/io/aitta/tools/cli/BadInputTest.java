@@ -22,6 +22,7 @@ class BadInputTest {
     /** Commands that do nothing by themselves. */
     private static final Set<String> HEADINGS = Set.of(
             "lease",
+            "locks",
             "snapshot",
             "table",
             "node",

@@ -64,11 +64,11 @@ class DashboardPhoneIT extends DashboardInBrowser {
         stub("/scan", scan);
         openOnAPhone();
         find("default", "");
-        page.evaluate("one('#keys-list .key').scrollIntoView({behavior: 'instant'})");
 
-        page.evaluate("one('#keys-list .key').click()");
+        // In one step, because the page may still be gliding to the search field.
+        page.await("(one('#keys-list tbody tr').scrollIntoView({behavior: 'instant'}), one('#keys-list .key').click(), "
+                + isInSight("#keys-detail .close") + " && " + isInSight("#keys-list .key") + ")");
         page.screenshot(Path.of("target", "phone-key.png"));
-        page.await(isInSight("#keys-detail .close") + " && " + isInSight("#keys-list .key"));
 
         page.evaluate("one('#keys-detail .close').click()");
         assertThat(isSo("document.activeElement === one('#keys-list .key') && !one('#keys-detail pre')"))

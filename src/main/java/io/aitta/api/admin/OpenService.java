@@ -33,8 +33,7 @@ import java.util.stream.IntStream;
 
 /** Lists the open snapshots and watches of a table from the reports of all nodes, and ends snapshots. Thread-safe. */
 record OpenService(TopologySource messages, LiveStateCollector live, PartitionAccess partitions) {
-    private static final int DEFAULT_LIMIT = 100;
-    private static final int MAX_LIMIT = 1_000;
+
     private static final Pattern SNAPSHOT_ID = Pattern.compile("[0-9a-f]{16}");
 
     /** @param cursor empty for the last page */
@@ -105,9 +104,7 @@ record OpenService(TopologySource messages, LiveStateCollector live, PartitionAc
     }
 
     private static OpenQuery.Builder query(Table table, String cursor, int limit) {
-        if (Integer.compareUnsigned(limit, MAX_LIMIT) > 0) {
-            throw ApiException.inField(ErrorReason.BAD_OPTION, "limit", "a page has at most " + MAX_LIMIT + " entries");
-        } else if (!cursor.isEmpty() && !OpenPages.isCursor(cursor)) {
+        if (!cursor.isEmpty() && !OpenPages.isCursor(cursor)) {
             throw ApiException.inField(
                     ErrorReason.BAD_CURSOR, "cursor", "give the cursor of the previous page, or none");
         }
@@ -115,7 +112,7 @@ record OpenService(TopologySource messages, LiveStateCollector live, PartitionAc
                 .setTable(table.getName())
                 .setTableEpoch(table.getCreatedEpoch())
                 .setAfter(cursor)
-                .setLimit(limit == 0 ? DEFAULT_LIMIT : limit);
+                .setLimit(OpenPages.limitOf(limit));
     }
 
     private CompletionStage<Page> collect(OpenQuery query, Call call) {

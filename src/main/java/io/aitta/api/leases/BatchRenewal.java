@@ -23,9 +23,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** One call of {@code RenewAll}: one read for each partition that has any of its leases or locks. */
 final class BatchRenewal {
+    private static final Logger LOG = LoggerFactory.getLogger(BatchRenewal.class);
     private static final int MAX_RENEWALS = 10_000;
 
     /** A partition's query, and the positions of its leases and claims in the request. */
@@ -115,7 +118,10 @@ final class BatchRenewal {
         }
         // A claim that the topology does not cover stays unknown this time, so that the others need not wait for the
         // orchestrator.
-        var _ = tables.allow(table.name(), longestMillis, call);
+        tables.allow(table.name(), longestMillis, call).exceptionally(failure -> {
+            LOG.debug("The longer leases of the locks of {} are left to a later renewal", table.name(), failure);
+            return null;
+        });
     }
 
     private synchronized void note(Part part, LeaseAnswer answer) {

@@ -1,5 +1,6 @@
 package io.aitta.api.leases;
 
+import static io.aitta.api.OpenPages.limitOf;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.protobuf.ByteString;
@@ -36,19 +37,9 @@ import java.util.stream.IntStream;
 
 /** Lists and describes the leases and locks of a table, for one call. Its methods throw {@link ApiException}, or fail their results with one. */
 record Inspection(RoutedTables tables, String table, Call call) {
-    private static final int DEFAULT_LIMIT = 100;
-    private static final int MAX_LIMIT = 1_000;
 
     Inspection {
         tables.requireTimers(table, "inspecting leases and locks");
-    }
-
-    private static int limitOf(int asked) {
-        if (asked < 0 || asked > MAX_LIMIT) {
-            throw ApiException.inField(
-                    ErrorReason.MALFORMED_REQUEST, "limit", "a page has at most " + MAX_LIMIT + " entries");
-        }
-        return asked == 0 ? DEFAULT_LIMIT : asked;
     }
 
     private static ApiException badCursor() {

@@ -28,12 +28,15 @@ import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.aitta.proto.v1.RevokeLeaseResponse;
 import java.security.SecureRandom;
 import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Serves the lease methods of {@code Kv} for one call. Its methods throw {@link ApiException}, or fail their results with one. */
 public record LeaseService(RoutedTables tables, Call call) {
     public static final long MIN_MILLIS = 1_000;
     public static final long MAX_MILLIS = 86_400_000;
 
+    private static final Logger LOG = LoggerFactory.getLogger(LeaseService.class);
     private static final int MAX_HOLDER_BYTES = 256;
 
     /** How many leases a request id names. A later one is granted only when the earlier ones have ended. */
@@ -105,7 +108,12 @@ public record LeaseService(RoutedTables tables, Call call) {
 
     /** Ends a lease whose grant has reached no client, unless another attempt has renewed it. If this fails, the lease runs out. */
     private void withdraw(String table, String id) {
-        var _ = tables.steps(table).end(LeaseOperation.newBuilder().setId(id).setEnd(Ending.IF_FRESH));
+        tables.steps(table)
+                .end(LeaseOperation.newBuilder().setId(id).setEnd(Ending.IF_FRESH))
+                .exceptionally(failure -> {
+                    LOG.debug("An abandoned lease of table {} is left to run out", table, failure);
+                    return false;
+                });
     }
 
     public CompletionStage<KeepAliveResponse> keepAlive(KeepAliveRequest request) {

@@ -69,7 +69,7 @@ public final class LockWaiters {
         /** Whether its claim is on the way to the partition. */
         private boolean isSending;
 
-        private boolean isCancelled;
+        private boolean hasEnded;
 
         /** @param waitNanos {@link Long#MAX_VALUE} for no limit */
         public Waiter(StoredClaim stored, long waitNanos, AcquireListener listener) {
@@ -133,10 +133,10 @@ public final class LockWaiters {
     /** Ends a call whose client has left without a grant. It gives up its place, or the grant. */
     public void cancel(Waiter waiter) {
         waiting.remove(waiter.claim().getId(), waiter);
-        if (!waiter.isCancelled && !waiter.isSending) {
+        if (!waiter.hasEnded && !waiter.isSending) {
             withdraw(waiter);
         }
-        waiter.isCancelled = true;
+        waiter.hasEnded = true;
     }
 
     /** If this fails, a place falls silent, and a grant ends with its lease. */
@@ -149,14 +149,14 @@ public final class LockWaiters {
         steps.run(waiter.waitNanos == 0 ? Step.TRY_ACQUIRE : Step.ACQUIRE, key, waiter.stored)
                 .whenComplete((tenure, failure) -> environment.execute(() -> {
                     waiter.isSending = false;
-                    if (waiter.isCancelled) {
+                    if (waiter.hasEnded) {
                         withdraw(waiter);
                     } else if (failure != null) {
                         fail(waiter, ApiException.of(failure));
                     } else if (tenure.getState() == Tenure.State.HELD) {
                         grant(waiter, tenure);
                     } else if (waiter.waitNanos == 0) {
-                        waiter.isCancelled = true;
+                        waiter.hasEnded = true;
                         waiter.listener.onTimeout();
                     } else {
                         beginWaiting(waiter);
@@ -192,7 +192,7 @@ public final class LockWaiters {
     /** The claim stays where it is, so that its client can repeat the call. */
     private void fail(Waiter waiter, ApiException error) {
         waiting.remove(waiter.claim().getId(), waiter);
-        waiter.isCancelled = true;
+        waiter.hasEnded = true;
         waiter.listener.onFailure(error.ofOwnDeadline());
     }
 
@@ -237,7 +237,7 @@ public final class LockWaiters {
         for (Waiter waiter : List.copyOf(waiting.values())) {
             if (now - waiter.begunNanos >= waiter.waitNanos && !waiter.isSending) {
                 waiting.remove(waiter.claim().getId());
-                waiter.isCancelled = true;
+                waiter.hasEnded = true;
                 withdraw(waiter).whenComplete((done, failure) -> environment.execute(waiter.listener::onTimeout));
             }
         }

@@ -80,16 +80,12 @@ public record RoutedTables(
     CompletionStage<?> allow(String table, long leaseMillis, Call call) {
         return leaseMillis <= pauses().longestMillis(table)
                 ? completedFuture(null)
-                : orchestrator
-                        .apply(
-                                LockCommand.newBuilder()
-                                        .setTable(table)
-                                        .setAllowMillis((int) leaseMillis)
-                                        .build(),
-                                call)
-                        .exceptionally(failure -> {
-                            throw ApiException.of(failure).ofRepeatableRequest();
-                        });
+                : orchestrator.apply(
+                        LockCommand.newBuilder()
+                                .setTable(table)
+                                .setAllowMillis((int) leaseMillis)
+                                .build(),
+                        call);
     }
 
     public LockPauses pauses() {

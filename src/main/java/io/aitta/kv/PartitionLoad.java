@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.kv.leases.LeaseTimers;
+import io.aitta.kv.rows.LeaseKeys;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.Rejected;
@@ -10,6 +11,7 @@ import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.LoadState;
 import io.aitta.proto.record.v1.LoadedRun;
+import io.aitta.proto.record.v1.MutexOperation;
 import io.aitta.proto.record.v1.OpenGeneration;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -129,8 +131,20 @@ final class PartitionLoad {
             loadLeases.run();
         }
         if (open.hasAlive()) {
-            leases.endLoadedExcept(open.getAlive());
-            entry.effects().setAlive(open.getAlive());
+            for (var revived : leases.loadedExcept(open.getAlive())) {
+                if (entry.isFull()) {
+                    return entry.answerRegardless(
+                            Outcome.newBuilder().setOpenAgain(true).build());
+                }
+                var execution = entry.execute(endOf(revived), false);
+                if (!(execution instanceof Execution.Completed)) {
+                    return entry.answerUnsuccessful(execution);
+                }
+                entry.commit();
+                leases.markClosed(revived);
+                load = load.toBuilder().setHasEndedHolders(true).build();
+                entry.effects().setLoad(load);
+            }
         }
         while (load.getCommandsRun() < open.getCommandsCount()) {
             var execution = entry.execute(
@@ -154,6 +168,17 @@ final class PartitionLoad {
         entry.keys().clock().continueFrom(open.getTimeMillis());
         sessions.raiseFloor(open.getSessionFloorMillis());
         return entry.answerRegardless(progress());
+    }
+
+    /** Only marks the row, so that no later primary renews it. No mutex may pass to a waiter before the switch has paused the held ones. */
+    private static Operation endOf(LeaseTimers.Name revived) {
+        var operation = Operation.newBuilder();
+        if (revived.isLease()) {
+            operation.getLeaseBuilder().setId(LeaseKeys.idIn(revived.row())).setClose(true);
+        } else {
+            operation.getMutexBuilder().setKey(LeaseKeys.nameIn(revived.row())).setStep(MutexOperation.Step.EVICT);
+        }
+        return operation.build();
     }
 
     private Outcome progress() {

@@ -17,7 +17,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.leases.LeaseReads;
 import io.aitta.kv.leases.LeaseTimers;
-import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LeaseIds;
 import io.aitta.kv.rows.LeaseKeys;
@@ -263,23 +262,34 @@ class LeaseTimersTest {
     }
 
     @Test
-    void aRestoreLogsWhichLeasesWereAliveSoThatASuccessorEndsTheOthers() {
+    void whatARestoreHasRevivedStaysEndedAtEveryLaterPrimary() {
         String alive = grant(60_000);
         Holders holders = state.leases().holders();
-        String ended = grant(60_000);
+        Claim released = claim("released", 60_000);
+        run(Step.ACQUIRE, released);
+        var ended = IntStream.range(0, 20_000).mapToObj(_ -> grant(60_000)).toList();
         state.recoveryEpoch = 1;
         state.applied.getLoadBuilder().getProgressBuilder().setIsComplete(true);
         state.reload();
 
-        var open = Operation.newBuilder().setOpen(OpenGeneration.newBuilder().setAlive(holders));
-        state.apply(1, open.build().toByteArray());
-        Holders logged = EffectsCodec.decode(state.entries.getFirst()).getAlive();
+        byte[] open = Operation.newBuilder()
+                .setOpen(OpenGeneration.newBuilder().setAlive(holders))
+                .build()
+                .toByteArray();
+        int requests = 1;
+        for (; state.apply(1, open).getFirst().getOpenAgain() && requests < 100; requests++) {
+            failOver();
+        }
         failOver();
-        state.leases().endLoadedExcept(logged);
-        pass(1_000);
 
-        assertThat(exists(ended)).isFalse();
+        assertThat(requests).as("the ends do not fit into one log entry").isBetween(2, 99);
+        assertThat(ended).allMatch(lease -> renew(lease) == State.GONE);
+        assertThat(renew(released)).isEqualTo(State.GONE);
         assertThat(renew(alive)).isEqualTo(State.HELD);
+        for (int i = 0; i < 20; i++) {
+            pass(250);
+        }
+        assertThat(ended).noneMatch(this::exists);
     }
 
     @Test

@@ -45,7 +45,7 @@ public final class Expirations {
             for (var due : timers.due(
                     MAX_IN_FLIGHT - inFlight.getOrDefault(partition, Set.of()).size())) {
                 if (due.isLost()) {
-                    (due.name().claim().isEmpty() ? lostLeases : lostLocks).increment();
+                    (due.name().isLease() ? lostLeases : lostLocks).increment();
                 }
                 var open = inFlight.computeIfAbsent(partition, first -> ConcurrentHashMap.newKeySet());
                 if (open.add(due.name())) {
@@ -61,7 +61,7 @@ public final class Expirations {
     }
 
     private static CompletionStage<?> check(LeaseSteps steps, LeaseTimers.Name name) {
-        if (name.claim().isEmpty()) {
+        if (name.isLease()) {
             return steps.end(LeaseOperation.newBuilder()
                     .setId(LeaseKeys.idIn(name.row()))
                     .setEnd(LeaseOperation.Ending.IF_OVER));

@@ -61,6 +61,10 @@ public final class LeaseTimers {
         public static Name ofLease(String id) {
             return new Name(LeaseKeys.of(id), "");
         }
+
+        public boolean isLease() {
+            return claim.isEmpty();
+        }
     }
 
     /** @param isLost whether a holder has just been found to have run out of time */
@@ -176,8 +180,8 @@ public final class LeaseTimers {
         queue.add(timer);
     }
 
-    /** The lease's row is closed. If its keys are not deleted soon, {@link #due} returns it. */
-    synchronized void markClosed(Name name) {
+    /** The row says that the lease or the claim has ended. Unless that row is deleted soon, {@link #due} returns it. */
+    public synchronized void markClosed(Name name) {
         var timer = timers.get(name);
         if (timer != null) {
             timer.isOver = true;
@@ -407,20 +411,21 @@ public final class LeaseTimers {
         return holders.build();
     }
 
-    /** Ends the leases and claims that a restore has brought back, unless they were still alive. */
-    public synchronized void endLoadedExcept(Holders alive) {
+    /** The leases and holders that a restore has brought back, although they have ended since the backup. */
+    public synchronized List<Name> loadedExcept(Holders alive) {
         var tags = new HashSet<>(alive.getLeasesList());
         var claims = alive.getMutexesList().stream()
                 .map(held -> Map.entry(held.getKeyHash(), held.getClaim()))
                 .collect(Collectors.toSet());
-        for (LeaseTimer timer : timers.values()) {
+        var revived = new ArrayList<Name>();
+        for (LeaseTimer timer : queue) {
             boolean isAlive = timer.kind == Kind.LEASE
                     ? tags.contains(tagOf(timer))
                     : claims.contains(Map.entry(keyHashOf(timer), timer.name.claim()));
-            if (timer.isLoaded && !isAlive) {
-                timer.isOver = true;
-                checkAt(timer, clock.getAsLong());
+            if (timer.isLoaded && !timer.isOver && !isAlive) {
+                revived.add(timer.name);
             }
         }
+        return revived;
     }
 }

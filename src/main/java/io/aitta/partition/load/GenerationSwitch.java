@@ -17,7 +17,6 @@ import io.aitta.partition.replica.requests.ScanReply;
 import io.aitta.proto.record.v1.Holders;
 import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.record.v1.OpenGeneration;
-import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.Sealed;
 import io.aitta.proto.record.v1.TableSettings;
@@ -189,10 +188,9 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                     .addAllArguments(command.getArgumentsList());
         }
         return CompletableFuture.allOf(load.partitions().stream()
-                .map(partition -> calls.send(
+                .map(partition -> calls.open(
                                 partition.id(),
-                                Operation.newBuilder()
-                                        .setOpen(endsOthers ? open.setAlive(holdersIn(partition.slots(), old)) : open))
+                                (endsOthers ? open.setAlive(holdersIn(partition.slots(), old)) : open).build())
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }

@@ -13,6 +13,7 @@ import io.aitta.partition.replica.requests.RunReply;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.LoadState;
+import io.aitta.proto.record.v1.OpenGeneration;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectionCause;
@@ -35,6 +36,13 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
         return partitions
                 .send(partition, Operations.encode(operation, null), deadlineNanos)
                 .thenApply(reply -> outcomeOf(reply).getLoad());
+    }
+
+    /** Opens a partition of the new generation. Each request makes progress, and the deadline bounds their number. */
+    CompletionStage<Void> open(PartitionId partition, OpenGeneration open) {
+        return partitions
+                .send(partition, Operations.encode(Operation.newBuilder().setOpen(open), null), deadlineNanos)
+                .thenCompose(reply -> outcomeOf(reply).getOpenAgain() ? open(partition, open) : completedFuture(null));
     }
 
     /** Seals all slots of the old generation, however it is split meanwhile. Returns the highest revision and times of its partitions, and all their holders. */
@@ -73,7 +81,9 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
                     outcome.getRejected().getReason(), outcome.getRejected().getMessage());
         }
         Invariant.check(
-                outcome.hasLoad() || outcome.hasSealed(), "a step of a load has the outcome %s", outcome.getKindCase());
+                outcome.hasLoad() || outcome.hasSealed() || outcome.hasOpenAgain(),
+                "a step of a load has the outcome %s",
+                outcome.getKindCase());
         return outcome;
     }
 

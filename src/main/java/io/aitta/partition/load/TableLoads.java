@@ -267,8 +267,18 @@ public record TableLoads(
         // First ask only for the replica's progress, so that polling a lagging replica does not read rows each time.
         return calls.read(partition.id(), RunRequest.newBuilder(), holder)
                 .thenApply(read -> requireComplete(read, node))
-                .thenCompose(complete -> calls.read(partition.id(), rows, holder))
+                .thenCompose(complete -> complete.getLoad().getHasEndedHolders()
+                        ? completedFuture(asVerified(complete))
+                        : calls.read(partition.id(), rows, holder))
                 .thenApply(read -> requireComplete(read, node));
+    }
+
+    /** An earlier attempt has verified the partition, and then changed some rows while opening it. */
+    private static RunResponse asVerified(RunResponse state) {
+        return state.toBuilder()
+                .setTotals(state.getLoad().getProgress().getTotals())
+                .clearNext()
+                .build();
     }
 
     /**

@@ -24,7 +24,6 @@ import io.aitta.partition.replica.snapshot.SnapshotReceivers;
 import io.aitta.partition.replica.snapshot.SnapshotSource;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import io.aitta.proto.record.v1.Holders;
 import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.raft.Entry;
@@ -92,10 +91,6 @@ public final class LocalReplica implements SnapshotSource {
      * of two turns of the coordinator, so that these reads can be served.
      */
     volatile boolean readsWaitAtLock;
-
-    /** What was alive when a restore opened this partition; null if this process has not applied such an entry. Only the actor uses it. */
-    @Nullable
-    Holders aliveAtRestore;
 
     private volatile History history = new History();
     private volatile @Nullable IndexFollower indexer;

@@ -304,9 +304,7 @@ class PartitionProposer implements Proposer {
             evaluator.withdrawSeals(local.generation.isSealWithdrawn());
             evaluator.withdrawFirstSplits(local.generation.isFirstSplitWithdrawn());
             evaluator.leases().obey(local.generation.leases());
-            if (local.aliveAtRestore != null) {
-                evaluator.leases().endLoadedExcept(local.aliveAtRestore);
-            }
+
             local.reads().leases = evaluator.leases();
         }
         term = status.term();

@@ -158,9 +158,7 @@ final class RaftEffects {
             var decoded = proposer.decode(data.batch());
             var effects = decoded.effects();
             local.reads().removals.beforeApply(term, effects);
-            if (effects.hasAlive()) {
-                local.aliveAtRestore = effects.getAlive();
-            }
+
             if (effects.getPinsCount() == 0) {
                 local.store().apply(index, term, decoded);
             } else {

@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.client.Lease;
 import io.aitta.proto.v1.DescribeLockRequest;
+import io.aitta.proto.v1.FinishLoadRequest;
 import io.aitta.proto.v1.GrantLeaseRequest;
 import io.aitta.proto.v1.KeepAliveRequest;
 import io.aitta.proto.v1.KvGrpc;
@@ -17,6 +18,7 @@ import io.aitta.proto.v1.RenewRequest;
 import io.aitta.proto.v1.RevokeLeaseRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.tools.backup.restore.Restore;
+import io.aitta.tools.backup.restore.RestoreTarget;
 import io.aitta.tools.backup.restore.RowsAtCut;
 import io.aitta.tools.cli.Shell;
 import io.grpc.Grpc;
@@ -103,6 +105,37 @@ class LeaseBackupTest extends BackupFixture {
 
     @Test
     @Tag("slow")
+    void aRestoreThatWasInterruptedAfterEndingALeaseCanBeResumed() throws IOException {
+        createTable(TABLE, 1);
+        String revoked = grant();
+        attach(revoked, List.of("a"));
+        schedule(root);
+        revoke(revoked);
+        var failing = intercepted(
+                request -> {
+                    if (request instanceof FinishLoadRequest finish) {
+                        var withBadCommand = finish.toBuilder();
+                        withBadCommand
+                                .addCommandsBuilder()
+                                .addArguments(copyFromUtf8("ft.dropindex"))
+                                .addArguments(copyFromUtf8("missing"));
+                        assertThatThrownBy(() -> target.loads().finish(withBadCommand.build()))
+                                .hasMessageContaining("Unknown Index name");
+                        throw new IllegalStateException("interrupted");
+                    }
+                },
+                response -> response);
+        assertThatThrownBy(() -> restoreInto(failing, 1).run()).hasMessageContaining("interrupted");
+        assertThat(target.tables().getLoadsList()).hasSize(1);
+
+        restoreInto(target, 1).resume();
+
+        assertThat(isAlive(revoked)).isFalse();
+        Await.until("the revoked lease has lost its key", () -> keys().isEmpty());
+    }
+
+    @Test
+    @Tag("slow")
     void aRestorePausesOnlyTheLocksThatAreHeldAndAMergeKeepsThem() throws IOException {
         var table = createTable(TABLE, 2);
         var locking = LockingGrpc.newBlockingStub(channel);
@@ -162,6 +195,10 @@ class LeaseBackupTest extends BackupFixture {
     }
 
     private void restore(int partitions) throws IOException {
+        restoreInto(target, partitions).run();
+    }
+
+    private Restore restoreInto(RestoreTarget into, int partitions) {
         var options = new Restore.Options(
                 new Manifest.Scope(Optional.of(TABLE), true),
                 Optional.of(TABLE),
@@ -172,7 +209,7 @@ class LeaseBackupTest extends BackupFixture {
                 true,
                 temporary,
                 false);
-        new Restore(BackupRepository.in(root), target, options, state -> {}).run();
+        return new Restore(BackupRepository.in(root), into, options, state -> {});
     }
 
     private static List<String> keys() {

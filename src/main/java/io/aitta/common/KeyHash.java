@@ -47,6 +47,12 @@ public final class KeyHash {
         return slotOf(bytes, from, to) / SLOTS_PER_BUCKET;
     }
 
+    /** How many of some keys one of several buckets has at most, very likely: four standard deviations more than an even share. */
+    public static int likelyMostInBucket(int keys, int buckets) {
+        double share = (double) keys / buckets;
+        return (int) (share + 4 * Math.sqrt(share)) + 3;
+    }
+
     /** 64 bits that stand for a key, in places that should not have its bytes. They are stored, and must never change. */
     public static long fingerprintOf(byte[] key) {
         return Hashing.murmur3_128().hashBytes(key).asLong();

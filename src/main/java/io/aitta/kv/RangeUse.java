@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.proto.v1.KeyRange;
@@ -63,13 +64,9 @@ public record RangeUse(TaggedSpan keys, int maxKeys, boolean reverse, boolean ne
         return keys.slots().equals(SlotRange.ALL);
     }
 
-    /**
-     * How many keys of each bucket very likely include all that are looked at: four standard deviations more than a
-     * bucket's even share.
-     */
+    /** How many keys of each bucket very likely include all that are looked at. */
     public int keysPerBucket() {
-        double share = (double) maxKeys / bucketsOf(keys);
-        return (int) (share + 4 * Math.sqrt(share)) + 3;
+        return KeyHash.likelyMostInBucket(maxKeys, bucketsOf(keys));
     }
 
     /** How many rows of each bucket to fetch for those keys. Any number of keys with other tags may lie between them. */

@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
@@ -15,7 +16,7 @@ import org.rocksdb.RocksDBException;
 /**
  * Iterates over the selected rows of one type, which are sorted only within each bucket. An unordered scan goes bucket by
  * bucket, and takes one seek for each bucket. A scan in key order merges the buckets. Returning to a bucket takes another
- * seek, so a large page {@linkplain #readAhead reads ahead} in each bucket.
+ * seek, so it {@linkplain #readAhead reads ahead} in each bucket, as far as the rows can still be on its page.
  */
 final class BucketScan {
     /** A larger row is not read ahead, because copying it in vain costs more than a seek. */
@@ -24,8 +25,6 @@ final class BucketScan {
     /** @param value null if this is the last row that was read from its bucket, so that the snapshot must return to it */
     @SuppressWarnings("ArrayRecordComponent") // Heads are never compared for equality.
     private record Head(byte[] key, byte @Nullable [] value) {}
-
-    private static final Comparator<Head> ASCENDING = (a, b) -> RowLayout.ORDER_ACROSS_BUCKETS.compare(a.key, b.key);
 
     private final RowSnapshot rows;
     private final boolean ordered;
@@ -49,6 +48,11 @@ final class BucketScan {
     /** Null before the first row and after the last. */
     private @Nullable Head current;
 
+    /** The {@link #pageRows} first keys that were seen so far, the last one on top. A key beyond them is not on the page. */
+    private final PriorityQueue<byte[]> candidates;
+
+    private final Comparator<byte[]> order;
+    private int pageRows;
     private int rowsAhead;
     private int bytesAhead;
 
@@ -57,7 +61,9 @@ final class BucketScan {
         this.rows = rows;
         ordered = selection.ordered();
         reverse = selection.reverse();
-        heads = new PriorityQueue<>(reverse ? ASCENDING.reversed() : ASCENDING);
+        order = reverse ? RowLayout.ORDER_ACROSS_BUCKETS.reversed() : RowLayout.ORDER_ACROSS_BUCKETS;
+        heads = new PriorityQueue<>(Comparator.comparing(Head::key, order));
+        candidates = new PriorityQueue<>(order.reversed());
         var owned = SlotRanges.of(rows.applyState());
         nextBucket = Math.max(owned.firstBucket(), selection.slots().firstBucket());
         lastBucket = Math.min(owned.lastBucket(), selection.slots().lastBucket());
@@ -78,10 +84,11 @@ final class BucketScan {
     }
 
     /** Makes a merge read each bucket's share of a page after one seek. Call it before {@link #next}. */
-    void readAhead(int pageRows, int pageBytes) {
+    void readAhead(int rowsOfPage, int pageBytes) {
         int buckets = lastBucket - nextBucket + 1;
-        if (ordered && buckets > 1) {
-            rowsAhead = pageRows / buckets;
+        if (ordered && buckets > 1 && rowsOfPage > 0) {
+            pageRows = rowsOfPage;
+            rowsAhead = KeyHash.likelyMostInBucket(rowsOfPage, buckets);
             bytesAhead = pageBytes / buckets;
         }
     }
@@ -132,7 +139,10 @@ final class BucketScan {
     private void addHeads() throws RocksDBException {
         for (int read = 0, bytes = 0; isInSpan(); read++) {
             byte[] key = rows.rowKey();
-            if (read == rowsAhead || bytes >= bytesAhead || rows.valueLength() > MAX_BYTES_OF_ROW_AHEAD) {
+            if (read == rowsAhead
+                    || bytes >= bytesAhead
+                    || !admit(key)
+                    || rows.valueLength() > MAX_BYTES_OF_ROW_AHEAD) {
                 heads.add(new Head(key, null));
                 return;
             }
@@ -141,6 +151,19 @@ final class BucketScan {
             bytes += key.length + value.length;
             step();
         }
+    }
+
+    /** Notes a key, and returns whether it can be on the page. Once the page is being returned, any key can, because rows may be skipped. */
+    private boolean admit(byte[] key) {
+        if (current != null) {
+            return true;
+        } else if (candidates.size() == pageRows) {
+            if (order.compare(key, candidates.element()) > 0) {
+                return false;
+            }
+            candidates.remove();
+        }
+        return candidates.add(key);
     }
 
     private void step() {

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.rocksdb.PerfLevel;
 import org.rocksdb.RocksDBException;
@@ -137,19 +138,19 @@ class ReadCostTest {
     }
 
     @ParameterizedTest
-    @EnumSource(names = {"ASCENDING", "DESCENDING"})
-    void aLargePageInKeyOrderTakesFarFewerSeeksThanItHasRows(Selection.Mode mode) {
+    @CsvSource({"ASCENDING, 1", "ASCENDING, 100", "DESCENDING, 100", "ASCENDING, 4000", "DESCENDING, 4000"})
+    void aPageInKeyOrderSeeksOnceInEachBucket(Selection.Mode mode, int rows) {
         var keys = IntStream.range(10_000, 20_000).mapToObj(i -> "k" + i).toList();
         Writes.apply(replica, keys.stream().map(key -> Writes.set(key, key)).toArray(byte[][]::new));
         var selection = new Selection(KeySpan.ofPrefix(utf8("k")), SlotRange.ALL, mode);
         try (var view = replica.view()) {
             engine.db().getPerfContext().reset();
-            assertThat(view.scan(selection, null, key -> true, 4_000, 1 << 20, false, 1)
+            assertThat(view.scan(selection, null, key -> true, rows, 1 << 20, false, 1)
                             .rows())
                     .map(row -> new String(row.value().bytes(), StandardCharsets.UTF_8))
-                    .isEqualTo((selection.reverse() ? keys.reversed() : keys).subList(0, 4_000));
+                    .isEqualTo((selection.reverse() ? keys.reversed() : keys).subList(0, rows));
         }
-        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(256L, 600L);
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isEqualTo(256);
     }
 
     @Test

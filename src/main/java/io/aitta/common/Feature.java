@@ -23,7 +23,10 @@ public enum Feature {
     CONFIRMED_READS(8),
 
     /** Leases and locks that are rows of their table, and are timed by its primaries instead of in {@code _meta}. */
-    LEASE_TIMERS(8);
+    LEASE_TIMERS(8),
+
+    /** Ranges of transactions that can hold no key. A primary of release 0.7.0 would read them with crossed bounds. */
+    EMPTY_RANGES(8);
 
     private final int version;
 

@@ -69,7 +69,7 @@ final class TransactionRanges {
 
     TransactionResult delete(KeyRange selected) throws Rejected {
         var range = owned(selected);
-        if (range.tag() == null) {
+        if (range.tag() == null && !range.span().isEmpty()) {
             keys.deleteRange(range.span());
         } else {
             // Keys with other tags lie between these, so no range deletion can describe them.

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.TextSanitizer;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
@@ -17,23 +16,17 @@ import java.util.Optional;
  * @param field where the request has the range
  */
 public record RangeValidator(String field, int maxKeyBytes) {
-    /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
+    /** @throws ApiException if a field is invalid */
     public TaggedSpan resolve(KeyRange range) {
         checkSize(range.getPrefix(), "prefix");
         checkSize(range.getTag(), "tag");
         checkBound(range.getStart(), "start");
         checkBound(range.getEnd(), "end");
-        if (new KeySpan(range.getStart(), range.getEnd()).isEmpty()) {
-            throw bad(".end", "the end must come after the start, by the order of their bytes");
-        }
-        var keys = TaggedSpan.of(range);
-        if (keys.span().isEmpty()) {
-            throw bad("", "no key that begins with the prefix is between the start and the end");
-        }
+
         if (!range.getTag().isEmpty()) {
             checkTag(range.getTag(), range.getPrefix());
         }
-        return keys;
+        return TaggedSpan.of(range);
     }
 
     private void checkTag(ByteString tag, ByteString prefix) {

@@ -115,7 +115,12 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
 
         @Override
         public void range(KeyRange range, String field) {
-            var _ = new RangeValidator(field, validator.limits().maxKeyBytes()).resolve(range);
+            if (new RangeValidator(field, validator.limits().maxKeyBytes())
+                    .resolve(range)
+                    .span()
+                    .isEmpty()) {
+                feature(Feature.EMPTY_RANGES, field);
+            }
         }
 
         @Override

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param checksum the checksum of the table's name and the range; cursors contain it
  */
 record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, int checksum) {
-    /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
+    /** @throws ApiException if a field of the range is invalid */
     static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
         var keys = new RangeValidator("range", limits.maxKeyBytes()).resolve(range);
         return new ResolvedRange(keys.span(), keys.tag(), keys.slots(), checksum(table.name(), range));

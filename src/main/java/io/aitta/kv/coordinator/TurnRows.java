@@ -119,6 +119,9 @@ final class TurnRows {
     void prefetch(RangeUse range) {
         var slots = range.keys().slots();
         var span = range.keys().span();
+        if (span.isEmpty()) {
+            return;
+        }
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
             byte[] from = RowLayout.valuesStart(bucket, span);
             var rows = new WantedRows.Range(

@@ -140,15 +140,16 @@ public abstract class KeySpace {
      */
     public boolean visitKeys(int bucket, KeySpan span, boolean reverse, BiPredicate<ByteString, StoredValue> visitor) {
         checkTime();
-        return rows().visit(
-                        RowLayout.valuesStart(bucket, span),
-                        RowLayout.valuesEnd(bucket, span),
-                        reverse,
-                        (rowKey, row) -> {
-                            var value = parseValue(row);
-                            var key = RowLayout.keyIn(rowKey);
-                            return isExpired(value) || LeaseKeys.contains(key) || visitor.test(key, value);
-                        });
+        return !span.isEmpty()
+                && rows().visit(
+                                RowLayout.valuesStart(bucket, span),
+                                RowLayout.valuesEnd(bucket, span),
+                                reverse,
+                                (rowKey, row) -> {
+                                    var value = parseValue(row);
+                                    var key = RowLayout.keyIn(rowKey);
+                                    return isExpired(value) || LeaseKeys.contains(key) || visitor.test(key, value);
+                                });
     }
 
     /** The keys that the operation's scripts have used outside the slots of their declared keys. */

@@ -195,7 +195,8 @@ class TransactionTest {
             {"compares {range_condition {digest: 'short'}}", "BAD_CONDITION", "compares[0].range_condition.digest"},
             {"compares {key: 'a' range_condition {empty: true}}", "BAD_CONDITION", "compares[0]"},
             {"else_operations {count {range {tag: '}'}}}", "BAD_RANGE", "else_operations[0].count.range.tag"},
-            {"then_operations {scan {range {start: 'b' end: 'a'}}}", "BAD_RANGE", "then_operations[0].scan.range.end"},
+            {"then_operations {scan {range {prefix: '{b}' tag: 'a'}}}", "BAD_RANGE", "then_operations[0].scan.range.tag"
+            },
             {"then_operations {delete_range {}}", "BAD_RANGE", "then_operations[0].delete_range.range"}
         };
         for (String[] invalid : cases) {

@@ -171,16 +171,7 @@ class ScanTest {
     }
 
     @Test
-    void rangesThatCanContainNoKeyAreRejected() {
-        badRange(
-                KeyRange.newBuilder().setStart(utf8("b")).setEnd(utf8("a")),
-                "range.end",
-                "end must come after the start");
-        badRange(
-                KeyRange.newBuilder().setStart(utf8("b")).setEnd(utf8("b")),
-                "range.end",
-                "end must come after the start");
-        badRange(KeyRange.newBuilder().setPrefix(utf8("a")).setStart(utf8("b")), "range", "prefix");
+    void invalidRangesAreRejected() {
         badRange(KeyRange.newBuilder().setTag(utf8("a}b")), "range.tag", "without braces");
         badRange(KeyRange.newBuilder().setTag(utf8("a")).setPrefix(utf8("{b}")), "range.tag", "'b'");
         badRange(

@@ -54,6 +54,7 @@ final class PartitionLoad {
         this.loadLeases = loadLeases;
         this.load = applied.getLoad();
         this.seal = applied.getSeal();
+        leases.voidAgesUpTo(seal.getVoidAgesRevision());
         this.sessions = sessions;
     }
 
@@ -72,7 +73,9 @@ final class PartitionLoad {
         seal = Seal.newBuilder()
                 .setWritesEpoch(Math.max(seal.getWritesEpoch(), wanted.getWritesEpoch()))
                 .setAllEpoch(Math.max(seal.getAllEpoch(), wanted.getAllEpoch()))
+                .setVoidAgesRevision(leases.isEmpty() ? 0 : entry.revision())
                 .build();
+        leases.voidAgesUpTo(seal.getVoidAgesRevision());
         entry.effects().setSeal(seal);
         var sealed = Sealed.newBuilder()
                 .setRevision(entry.revision())

@@ -32,6 +32,7 @@ import io.aitta.proto.record.v1.MutexOperation.Step;
 import io.aitta.proto.record.v1.OpenGeneration;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.StoredLease;
 import io.aitta.proto.record.v1.Tenure.State;
 import io.aitta.proto.v1.Claim;
@@ -152,6 +153,23 @@ class LeaseTimersTest {
         renew(lease);
 
         assertThat(writes).isEqualTo(1);
+    }
+
+    @Test
+    void aLateHolderCanRenewWhileAMergePausesWrites() {
+        String lease = grant(60_000);
+        Claim claim = claim("late", 60_000);
+        run(Step.ACQUIRE, claim);
+        pass(31_000);
+        var seal = Operation.newBuilder().setSeal(Seal.newBuilder().setWritesEpoch(1));
+        state.apply(1, seal.build().toByteArray());
+
+        assertThat(List.of(renew(lease), renew(claim))).containsOnly(State.HELD);
+
+        // The rows still have their ages, which must not shorten the durations.
+        failOver();
+        pass(59_000);
+        assertThat(List.of(renew(lease), renew(claim))).containsOnly(State.HELD);
     }
 
     @Test

@@ -84,6 +84,9 @@ public final class LeaseTimers {
     /** No token is below this, so that one which a restore has brought back is above those that were issued since its backup. */
     final long firstRevision;
 
+    /** See {@link #isValid}. */
+    private long voidAgesRevision;
+
     private volatile LeaseRules rules = LeaseRules.RUNNING;
     private long sequence;
     private boolean isClosed;
@@ -101,6 +104,7 @@ public final class LeaseTimers {
         createdNanos = clock.getAsLong();
         this.memory = memory.newCharge();
         firstRevision = RecoveryEpochs.firstRevisionOf(recoveryEpoch);
+        voidAgesRevision = firstRevision;
     }
 
     /** Call this before the timers are used. */
@@ -142,11 +146,24 @@ public final class LeaseTimers {
         return millis * 1_000_000;
     }
 
+    /**
+     * Whether a successor continues from a logged age. It does not after a forced recovery, which may have lost the renewal that removed the
+     * age, nor after a seal, which rejects such a write.
+     */
+    synchronized boolean isValid(LoggedAge age) {
+        return age.getVersion() > voidAgesRevision;
+    }
+
+    /** @param revision see {@code Seal.void_ages_revision}, by which every successor learns of this */
+    public synchronized void voidAgesUpTo(long revision) {
+        voidAgesRevision = Math.max(voidAgesRevision, revision);
+    }
+
     /** Adds the timer of a stored row, unless it has one. */
     synchronized void inherit(LeaseTimer timer, long rowVersion, LoggedAge age) {
         if (!timers.containsKey(timer.name)) {
             timer.isLoaded = rowVersion <= firstRevision;
-            if (age.getVersion() > firstRevision) {
+            if (isValid(age)) {
                 timer.inheritedNanos = nanosOf(age.getMillis());
                 timer.agelessRevision = Long.MAX_VALUE;
             }

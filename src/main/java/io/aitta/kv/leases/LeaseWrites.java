@@ -94,7 +94,7 @@ public record LeaseWrites(KeySpace keys, LeaseTimers timers, Consumer<Runnable> 
     private Tenure renew(LeaseMembers lease, Name name) {
         Tenure tenure = timers.renewByWrite(name, LeaseTimers.userOf(lease.terms()));
         if (tenure.getState() == State.HELD) {
-            if (lease.terms().hasAge()) {
+            if (timers.isValid(lease.terms().getAge())) {
                 lease.save(lease.terms().toBuilder().clearAge().build());
             }
             long revision = keys.hasWritten() ? keys.version() : keys.revision();

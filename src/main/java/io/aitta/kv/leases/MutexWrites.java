@@ -180,8 +180,10 @@ public final class MutexWrites {
         var name = mutex.timerOf(claim);
         Tenure tenure = timers.renewByWrite(name, 0);
         if (tenure.getState() == State.HELD) {
-            mutex.state.clearAge();
-            mutex.save();
+            if (timers.isValid(mutex.state.getAge())) {
+                mutex.state.clearAge();
+                mutex.save();
+            }
             long revision = keys.hasWritten() ? keys.version() : keys.revision();
             onCommit.accept(() -> timers.markAgeless(name, revision));
         }

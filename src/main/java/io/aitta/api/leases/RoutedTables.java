@@ -80,12 +80,16 @@ public record RoutedTables(
     CompletionStage<?> allow(String table, long leaseMillis, Call call) {
         return leaseMillis <= pauses().longestMillis(table)
                 ? completedFuture(null)
-                : orchestrator.apply(
-                        LockCommand.newBuilder()
-                                .setTable(table)
-                                .setAllowMillis((int) leaseMillis)
-                                .build(),
-                        call);
+                : orchestrator
+                        .apply(
+                                LockCommand.newBuilder()
+                                        .setTable(table)
+                                        .setAllowMillis((int) leaseMillis)
+                                        .build(),
+                                call)
+                        .exceptionally(failure -> {
+                            throw ApiException.of(failure).ofRepeatableRequest();
+                        });
     }
 
     public LockPauses pauses() {

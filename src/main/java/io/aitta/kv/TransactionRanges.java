@@ -69,7 +69,9 @@ final class TransactionRanges {
 
     TransactionResult delete(KeyRange selected) throws Rejected {
         var range = owned(selected);
-        if (range.tag() == null && !range.span().isEmpty()) {
+        if (range.span().isEmpty()) {
+            return TransactionResult.getDefaultInstance();
+        } else if (range.tag() == null) {
             keys.deleteRange(range.span());
         } else {
             // Keys with other tags lie between these, so no range deletion can describe them.

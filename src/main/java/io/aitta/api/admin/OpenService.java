@@ -33,7 +33,6 @@ import java.util.stream.IntStream;
 
 /** Lists the open snapshots and watches of a table from the reports of all nodes, and ends snapshots. Thread-safe. */
 record OpenService(TopologySource messages, LiveStateCollector live, PartitionAccess partitions) {
-
     private static final Pattern SNAPSHOT_ID = Pattern.compile("[0-9a-f]{16}");
 
     /** @param cursor empty for the last page */

@@ -22,7 +22,6 @@ public record RangeValidator(String field, int maxKeyBytes) {
         checkSize(range.getTag(), "tag");
         checkBound(range.getStart(), "start");
         checkBound(range.getEnd(), "end");
-
         if (!range.getTag().isEmpty()) {
             checkTag(range.getTag(), range.getPrefix());
         }

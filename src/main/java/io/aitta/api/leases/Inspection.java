@@ -37,7 +37,6 @@ import java.util.stream.IntStream;
 
 /** Lists and describes the leases and locks of a table, for one call. Its methods throw {@link ApiException}, or fail their results with one. */
 record Inspection(RoutedTables tables, String table, Call call) {
-
     Inspection {
         tables.requireTimers(table, "inspecting leases and locks");
     }

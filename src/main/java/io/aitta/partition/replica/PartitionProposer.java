@@ -304,7 +304,6 @@ class PartitionProposer implements Proposer {
             evaluator.withdrawSeals(local.generation.isSealWithdrawn());
             evaluator.withdrawFirstSplits(local.generation.isFirstSplitWithdrawn());
             evaluator.leases().obey(local.generation.leases());
-
             local.reads().leases = evaluator.leases();
         }
         term = status.term();

@@ -158,7 +158,6 @@ final class RaftEffects {
             var decoded = proposer.decode(data.batch());
             var effects = decoded.effects();
             local.reads().removals.beforeApply(term, effects);
-
             if (effects.getPinsCount() == 0) {
                 local.store().apply(index, term, decoded);
             } else {

@@ -16,7 +16,7 @@ import org.rocksdb.RocksDBException;
 /**
  * Iterates over the selected rows of one type, which are sorted only within each bucket. An unordered scan goes bucket by
  * bucket, and takes one seek for each bucket. A scan in key order merges the buckets. Returning to a bucket takes another
- * seek, so it {@linkplain #readAhead reads ahead} in each bucket, as far as the rows can still be on its page.
+ * seek, so the merge {@linkplain #readAhead reads ahead} in each bucket, as far as the rows can still be on its page.
  */
 final class BucketScan {
     /** A larger row is not read ahead, because copying it in vain costs more than a seek. */

@@ -25,7 +25,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>As the budget fills, pipelines slow down ({@link PipelineWindow}), and then single requests of large consumers are
  * rejected ({@link Reservation#admit}). A charge that exceeds the budget evicts the largest consumer: its connection is
- * closed. No connection ever waits for memory that another one holds, so a stalled client cannot block others.
+ * closed. No connection ever waits for memory that another one holds, so a stalled client cannot block others. An evicted
+ * connection frees its memory only when it closes. Until then, large consumers may overdraw the budget by at most a half.
  *
  * <p>Two totals are each limited to half of the budget: the memory of unauthenticated connections, and the fixed cost
  * of all connections. When either total exceeds that, only unauthenticated connections are evicted. Otherwise a flood
@@ -59,6 +60,9 @@ public final class MemoryBudget {
     private final AtomicLong used = new AtomicLong();
     private final AtomicLong usedUnauthenticated = new AtomicLong();
     private final AtomicLong usedFixed = new AtomicLong();
+    /** What the evicted accounts held whose owners have not closed them yet. It is not a part of {@link #used}. */
+    private final AtomicLong unfreed = new AtomicLong();
+
     private final AtomicLong lastId = new AtomicLong();
     private final AtomicLong evictions = new AtomicLong();
     private final Set<Account> accounts = ConcurrentHashMap.newKeySet();
@@ -117,6 +121,13 @@ public final class MemoryBudget {
         if (used.get() > limit || isCrowded()) {
             evictUntilWithinLimits(charged);
         }
+        if (used.get() + unfreed.get() > limit + limit / 2 && charged.bytes > largeBytes()) {
+            evict(charged.usage());
+        }
+    }
+
+    private long largeBytes() {
+        return Math.max(limit / 16, MIN_LARGE_BYTES);
     }
 
     private synchronized void evictUntilWithinLimits(Account charged) {
@@ -140,12 +151,11 @@ public final class MemoryBudget {
         // Among large consumers of similar size, evict the one that is allocating right now. Any other connection would
         // free its memory only when it is next scheduled, and allocation could continue until then.
         Usage own = charged.usage();
-        long large = Math.max(limit / 16, MIN_LARGE_BYTES);
         return accounts.stream()
                 .map(Account::usage)
                 .filter(usage -> usage.isAuthenticated || usedUnauthenticated.get() > limit / 16)
                 .max(BY_SIZE)
-                .map(largest -> own.bytes > Math.max(large, largest.bytes / 2) ? own : largest)
+                .map(largest -> own.bytes > Math.max(largeBytes(), largest.bytes / 2) ? own : largest)
                 .flatMap(chosen -> chosen.isAuthenticated || chosen.bytes >= SIZE_CLASS_BYTES
                         ? Optional.of(chosen)
                         : unauthenticatedVictim(account -> true));
@@ -219,6 +229,9 @@ public final class MemoryBudget {
         private volatile boolean isClosed;
         private volatile boolean isEvicted;
 
+        @GuardedBy("this")
+        private long unfreedBytes;
+
         private Account(String name, InetAddress from, int fixedBytes) {
             this.name = name;
             this.from = from;
@@ -258,7 +271,7 @@ public final class MemoryBudget {
 
         /**
          * Completes with the error for the client if this account is evicted. The owner must then drop what it holds
-         * promptly, because the bytes count as free already. Dependent actions must neither block nor charge.
+         * promptly, and close the account. Dependent actions must neither block nor charge.
          */
         public CompletionStage<ApiException> evicted() {
             return evicted;
@@ -273,6 +286,10 @@ public final class MemoryBudget {
         @Override
         public void close() {
             release(false);
+            synchronized (this) {
+                unfreed.addAndGet(-unfreedBytes);
+                unfreedBytes = 0;
+            }
         }
 
         private boolean release(boolean isEviction) {
@@ -280,6 +297,8 @@ public final class MemoryBudget {
                 if (isClosed) {
                     return false;
                 }
+                unfreedBytes = isEviction ? bytes : 0;
+                unfreed.addAndGet(unfreedBytes);
                 count(-bytes);
                 isEvicted = isEviction;
                 isClosed = true;

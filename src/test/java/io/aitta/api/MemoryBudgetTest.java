@@ -42,6 +42,21 @@ class MemoryBudgetTest {
     }
 
     @Test
+    void largeConsumersCannotFillTheBudgetAgainBeforeTheEvictedOnesHaveClosed() {
+        var evicted = client(65 * MIB);
+        var next = client(30 * MIB);
+        assertThat(next.isClosed()).isFalse();
+
+        next.reserve().add(2 * MIB);
+        assertThat(next.isClosed()).isTrue();
+        assertThat(client(MIB).isClosed()).as("a small consumer").isFalse();
+
+        evicted.close();
+        next.close();
+        assertThat(client(60 * MIB).isClosed()).isFalse();
+    }
+
+    @Test
     void aWaitingRequestDropsItsDataWhenItsConnectionIsClosed() {
         var account = client(0);
         var drops = new AtomicInteger();

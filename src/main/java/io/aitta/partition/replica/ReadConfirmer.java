@@ -210,12 +210,15 @@ public final class ReadConfirmer {
         }
         Round.atEnd(sendProbes);
         for (var held : confirmed) {
-            held.release();
-            var action = held.read().confirmed();
+            // The result stays charged while it waits for a thread.
+            Runnable respond = () -> {
+                run(held.read().confirmed());
+                held.release();
+            };
             if (held.read().mayRunOnEventLoop() && held.memory() == null) {
-                run(action);
+                respond.run();
             } else {
-                now.environment().threads().execute(() -> run(action));
+                now.environment().threads().execute(respond);
             }
         }
     }

@@ -37,8 +37,8 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
      */
     static final Duration LINGER = Duration.ofMillis(300);
     /**
-     * Replaces {@link #LINGER} for a connection that the memory budget has evicted. It is shorter, because the budget
-     * already counts that connection's memory as free.
+     * Replaces {@link #LINGER} for a connection that the memory budget has evicted. It is shorter, because that
+     * connection's memory is needed.
      */
     private static final Duration EVICTION_LINGER = Duration.ofMillis(10);
 

@@ -26,7 +26,10 @@ public enum Feature {
     LEASE_TIMERS(8),
 
     /** Ranges of transactions that can hold no key. A primary of release 0.7.0 would read them with crossed bounds. */
-    EMPTY_RANGES(8);
+    EMPTY_RANGES(8),
+
+    /** Closes of snapshots that travel with the pin of a later one. A primary of release 0.7.0 would ignore them. */
+    CARRIED_CLOSES(8);
 
     private final int version;
 

@@ -345,6 +345,11 @@ public final class EntryBuilder {
         return runner.bugs();
     }
 
+    /** Whether the operations so far have neither changed nor published anything. */
+    public boolean isWithoutEffect() {
+        return changes().isEmpty() && keys.writes().published().isEmpty();
+    }
+
     /** All changes of the entry. */
     public List<Change> changes() {
         return keys.writes().changes();

@@ -329,7 +329,8 @@ public final class Evaluator {
     private Result fill(EntryBuilder entry, List<Request> requests) {
         waiterService.serve(entry);
         var admission = expiryDebt.payInto(entry);
-        var operations = new RequestEvaluator(entry, admission, retries, waiterService, locks, load);
+        var operations =
+                new RequestEvaluator(entry, admission, retries, waiterService, locks, load, settings.pinRejection());
         var evaluated = operations.evaluate(requests, settings.timeLimit().clock());
         var end = evaluated.end();
         // Stop evaluating requests until the owed removals are done, if the next operation writes expiry times or is

@@ -5,6 +5,8 @@ import io.aitta.common.HeapShare;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Publication;
+import java.util.Optional;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 
@@ -25,6 +27,7 @@ import java.util.function.ToIntFunction;
  * @param deferral defers operations whose rows are not in memory
  * @param subscribers counts the subscribers of a message, which is the reply of PUBLISH
  * @param events the current options of the table; called for each entry
+ * @param pinRejection why the partition cannot keep so many further snapshots; empty if it can
  */
 public record EvaluatorSettings(
         CommandTable commands,
@@ -38,4 +41,5 @@ public record EvaluatorSettings(
         RemovalHistory removals,
         Deferral deferral,
         ToIntFunction<Publication> subscribers,
-        Supplier<EventOptions> events) {}
+        Supplier<EventOptions> events,
+        IntFunction<Optional<String>> pinRejection) {}

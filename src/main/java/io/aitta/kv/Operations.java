@@ -9,6 +9,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.OperationOrBuilder;
 import io.aitta.proto.record.v1.Outcome;
@@ -22,6 +23,7 @@ import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.DeleteRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TransactionRequest;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.zip.CRC32C;
@@ -38,6 +40,9 @@ import org.jspecify.annotations.Nullable;
 public final class Operations {
     /** See {@link #slotsOf}. */
     public static final int EVERY_SLOT = -1;
+
+    private static final byte[] MAY_WAIT =
+            Operation.newBuilder().setMayWait(true).build().toByteArray();
 
     private Operations() {}
 
@@ -156,6 +161,19 @@ public final class Operations {
                 || kind == Outcome.KindCase.BATCH_REJECTED
                 || kind == Outcome.KindCase.DEFERRED
                 || kind == Outcome.KindCase.LOCKED;
+    }
+
+    /** @param mayWait see {@link #mayWait} */
+    public static byte[] lock(LockRequest request, boolean mayWait) {
+        byte[] encoded = Operation.newBuilder().setLock(request).build().toByteArray();
+        // Concatenated messages decode as one.
+        return mayWait ? Bytes.concat(MAY_WAIT, encoded) : encoded;
+    }
+
+    /** Whether an encoded operation is a release of locks that may wait a moment to share a log entry. */
+    public static boolean mayWait(byte[] encoded) {
+        return encoded.length > MAY_WAIT.length
+                && Arrays.equals(encoded, 0, MAY_WAIT.length, MAY_WAIT, 0, MAY_WAIT.length);
     }
 
     /** Whether an encoded operation is a {@link #removeExpired removal of expired keys}. */

@@ -10,6 +10,7 @@ import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.DeclinedPin;
 import io.aitta.proto.record.v1.LockOutcome;
 import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Locks;
@@ -18,6 +19,8 @@ import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,6 +58,7 @@ final class PartitionLocks {
     private final WaiterService waiters;
     private final LockResponder responder;
     private final long recoveryEpoch;
+    private final IntFunction<Optional<String>> pinRejection;
     private final LockWaits waits = new LockWaits();
 
     /** As of the newest entry. Invariant: the turn never decreases, and within a turn no lock is released. */
@@ -76,6 +80,7 @@ final class PartitionLocks {
         this.waiters = waiters;
         this.responder = new LockResponder(retries, settings.deferral());
         this.recoveryEpoch = settings.recoveryEpoch();
+        this.pinRejection = settings.pinRejection();
     }
 
     LockedKeys locked() {
@@ -106,6 +111,9 @@ final class PartitionLocks {
         }
         if (appliesWrites) {
             apply(request.getWrites(), entry);
+        } else if (!locked.isEmpty() && request.getTurn().getTerm() > fence().getTerm()) {
+            // These locks may belong to a turn that has only read, whose write set is lost with its coordinator.
+            entry.keys().clock().raiseTo(locked.message().getTimeMillis() + Turns.UNLOGGED_MILLIS, 0);
         }
         if (order > 0) {
             passLostVersions(request.getTurn(), entry);
@@ -116,8 +124,10 @@ final class PartitionLocks {
         }
         var outcome = lock(request, entry);
         for (var pin : request.getPinsList()) {
-            if (pin.getLifetimeMillis() == 0 || outcome.getStatus() == LockOutcome.Status.GRANTED) {
-                entry.effects().addPins(pin);
+            if (!Pins.opens(pin) || outcome.getStatus() == LockOutcome.Status.GRANTED) {
+                Pins.log(pin, entry.effects(), pinRejection)
+                        .ifPresent(why -> outcome.addDeclinedPins(
+                                DeclinedPin.newBuilder().setName(pin.getName()).setMessage(why)));
             }
         }
         return entry.answerRegardless(outcome(outcome, entry));
@@ -229,7 +239,7 @@ final class PartitionLocks {
         entry.keys().respect(LockedKeys.NONE);
         var granted = responder.grant(request, entry);
         entry.keys().respect(locked);
-        return granted;
+        return granted.setLockedSinceMillis(next.getTimeMillis());
     }
 
     private static boolean owns(SlotRange owned, ByteString key) {

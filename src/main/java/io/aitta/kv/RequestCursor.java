@@ -59,10 +59,17 @@ public final class RequestCursor {
     /** Whether that operation belongs to the request of the last response. */
     private boolean isCut;
 
+    private boolean keepsOutcomes = true;
+
     public RequestCursor(List<Request> requests, EntryBuilder entry, Deduplicator retries) {
         this.requests = requests;
         this.entry = entry;
         this.retries = retries;
+    }
+
+    /** Leaves the write sessions of the lanes alone, because all requests may be evaluated again. */
+    public void keepNoOutcomes() {
+        keepsOutcomes = false;
     }
 
     /** Moves to the next operation that needs a verdict. Returns false if the entry takes no further operation. */
@@ -176,7 +183,7 @@ public final class RequestCursor {
             kept.addOutcomes(UnsafeByteOperations.unsafeWrap(answer.logged()));
         }
         var stamp = request().stamp();
-        if (stamp != null) {
+        if (stamp != null && keepsOutcomes) {
             entry.countSessionOverhead(retries.overheadOf(stamp));
             retries.remember(
                     stamp, 0, Outcome.newBuilder().setBatch(kept).build().toByteArray(), entry.timestampMillis());

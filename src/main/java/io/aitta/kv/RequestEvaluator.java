@@ -5,13 +5,17 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.PinOperation;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 
 /** Evaluates the operations of one entry of a partition, in the order in which a {@link RequestCursor} yields them. */
@@ -22,6 +26,7 @@ final class RequestEvaluator {
     private final WaiterService waiters;
     private final PartitionLocks locks;
     private final PartitionLoad load;
+    private final IntFunction<Optional<String>> pinRejection;
 
     /** The connections that have a misrouted Redis command or transaction in the current request. */
     private final Set<Integer> misroutedConnections = new HashSet<>();
@@ -35,13 +40,15 @@ final class RequestEvaluator {
             Deduplicator retries,
             WaiterService waiters,
             PartitionLocks locks,
-            PartitionLoad load) {
+            PartitionLoad load,
+            IntFunction<Optional<String>> pinRejection) {
         this.entry = entry;
         this.admission = admission;
         this.retries = retries;
         this.waiters = waiters;
         this.locks = locks;
         this.load = load;
+        this.pinRejection = pinRejection;
     }
 
     /**
@@ -178,7 +185,9 @@ final class RequestEvaluator {
             entry.rollBack();
             return Delayed.EXPIRY_DEBT;
         }
-        return keep(operation, ran.outcome().toByteArray(), keysChecksum);
+        return operation.hasPin()
+                ? keepPin(operation.getPin(), ran.outcome())
+                : keep(operation, ran.outcome().toByteArray(), keysChecksum);
     }
 
     /** Runs a write, but first serves the waiters whose held elements the write would discard. */
@@ -191,17 +200,29 @@ final class RequestEvaluator {
         return execution;
     }
 
-    /** Adds a write that has run to the entry, with its marker or pin and its session's record, if they all fit. */
+    private Verdict keepPin(PinOperation operation, Outcome result) {
+        byte[] outcome = result.toByteArray();
+        if (!entry.keep(outcome, operation.getSerializedSize())) {
+            return Delayed.ENTRY_FULL;
+        }
+        entry.effects().addAllPins(operation.getClosesList());
+        // The response to a retry has the index of a later entry, so it must not describe the state.
+        return Pins.log(operation.getPin(), entry.effects(), pinRejection)
+                .map(why -> new Verdict.Answered(
+                        Rejected.outcome(ErrorReason.TOO_MANY_SNAPSHOTS, why).toByteArray(), false))
+                .orElseGet(() -> new Verdict.Answered(
+                        outcome, result.toBuilder().clearParts().build().toByteArray()));
+    }
+
+    /** Adds a write that has run to the entry, with its marker and its session's record, if they all fit. */
     private Verdict keep(Operation operation, byte[] outcome, int keysChecksum) {
         int overhead = (operation.hasSession() ? retries.overheadOf(operation.getSession()) : 0)
-                + (operation.hasMarker() || operation.hasPin() ? operation.getSerializedSize() : 0);
+                + (operation.hasMarker() ? operation.getSerializedSize() : 0);
         if (!entry.keep(outcome, overhead)) {
             return Delayed.ENTRY_FULL;
         }
         if (operation.hasMarker()) {
             entry.effects().addMarkers(operation.getMarker());
-        } else if (operation.hasPin()) {
-            entry.effects().addPins(operation.getPin().getPin());
         }
         if (operation.hasSession()) {
             retries.remember(operation.getSession(), keysChecksum, outcome, entry.timestampMillis());

@@ -16,6 +16,7 @@ import io.aitta.kv.coordinator.TurnSummary;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -51,6 +52,24 @@ class CoordinatorTest {
 
     private TurnSummary lastTurn() {
         return table.turns.get(table.turns.size() - 1);
+    }
+
+    @Test
+    void aTurnNeedsAnEntryIfItWritesOrItsTimeIsFarAheadOfAPartition() {
+        assertThat(mayBeConfirmed(true, Turns.UNLOGGED_MILLIS - 1)).isTrue();
+        assertThat(mayBeConfirmed(true, Turns.UNLOGGED_MILLIS)).isFalse();
+        assertThat(mayBeConfirmed(false, 0)).isFalse();
+    }
+
+    private static boolean mayBeConfirmed(boolean onlyReads, long aheadMillis) {
+        var table = new MemoryTable(2);
+        var command = Commands.command(onlyReads ? "exists" : "del", table.keyIn(0, "a"), table.keyIn(1, "b"));
+        var operation =
+                Operation.newBuilder().setRedis(Commands.request(command)).setIsRepeatable(onlyReads);
+        table.evaluate(
+                MemoryTable.NOW_MILLIS + aheadMillis,
+                new Request(null, List.of(operation.build().toByteArray())));
+        return table.coordinator.mayBeConfirmed();
     }
 
     @Test

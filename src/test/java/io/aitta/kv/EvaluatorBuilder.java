@@ -10,6 +10,8 @@ import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.redis.DataCommands;
+import java.util.Optional;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 
@@ -27,6 +29,7 @@ public final class EvaluatorBuilder {
     private RemovalHistory removals = new RemovalHistory(Long.MAX_VALUE);
     private Deferral deferral = Deferral.NEVER;
     private ToIntFunction<Publication> subscribers = message -> 0;
+    private IntFunction<Optional<String>> pinRejection = more -> Optional.empty();
     private Supplier<EventOptions> events = () -> EventOptions.NONE;
 
     public EvaluatorBuilder(RowReader store, ApplyStateRecord applied) {
@@ -111,6 +114,12 @@ public final class EvaluatorBuilder {
                 removals,
                 deferral,
                 subscribers,
-                events);
+                events,
+                pinRejection);
+    }
+
+    EvaluatorBuilder limitingPins(IntFunction<Optional<String>> rejection) {
+        pinRejection = rejection;
+        return this;
     }
 }

@@ -144,17 +144,22 @@ public final class MemoryTable implements RowSource {
                 .toList();
     }
 
-    /** Runs a turn to its commit, and delivers its write sets to the partitions that are up. */
-    Evaluator.Result turn(Request... requests) {
-        coordinator.begin(List.of(requests), nowMillis * 1_000, SizeLimits.BATCH, 4096);
+    /** @param atMillis the coordinator's time */
+    void evaluate(long atMillis, Request... requests) {
+        coordinator.begin(List.of(requests), atMillis * 1_000, SizeLimits.BATCH, 4096);
         for (exchange(); !coordinator.isEvaluated(); exchange()) {
             nanos += Coordinator.TICK_NANOS;
         }
+    }
+
+    /** Runs a turn to its commit, and delivers its write sets to the partitions that are up. */
+    Evaluator.Result turn(Request... requests) {
+        evaluate(nowMillis, requests);
         var result = coordinator.finish();
         assertThat(result.bugs()).isEmpty();
         store.write(EffectsCodec.decode(result.entry()));
         turns.add(coordinator.applied());
-        // Longer than the coordinator lingers.
+        // So that the turns are not steady.
         nanos += 50_000_000;
         exchange();
         return result;

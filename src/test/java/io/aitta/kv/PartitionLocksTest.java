@@ -17,13 +17,16 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.DeclinedPin;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.LockOutcome;
 import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.RowsRequest;
 import io.aitta.proto.record.v1.SessionRecord;
@@ -33,6 +36,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.WatchedKey;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TurnNumber;
 import io.aitta.redis.DataCommands;
 import java.util.List;
@@ -359,6 +363,47 @@ class PartitionLocksTest {
         var unlocked =
                 lock(3).setWrites(TurnWrites.newBuilder().setTurn(turn(2)).addChanges(flush));
         assertThatThrownBy(() -> lockRequest(unlocked)).isInstanceOf(Invariant.Broken.class);
+    }
+
+    @Test
+    void aKeyThatATurnWithoutAnEntryHasFoundExpiredDoesNotReappearUnderTheNextCoordinator() {
+        redis("set", "a", "brief", "px", Turns.UNLOGGED_MILLIS - 1);
+        assertThat(lockRequest(lock(1, "a")).getLockedSinceMillis()).isEqualTo(nowMillis);
+
+        lockRequest(lock(1).setTurn(turn(1).toBuilder().setTerm(2)));
+
+        assertThat(redis("append", "a", "x").getRedis().getInteger()).isOne();
+    }
+
+    @Test
+    void aPinBeyondTheLimitIsDeclinedUnlessItsEntryClosesAnother() {
+        evaluator = new EvaluatorBuilder(state, state.applied.build())
+                .limitingPins(more -> Optional.of("full").filter(why -> more > 0))
+                .build();
+        var pin = Pin.newBuilder().setLifetimeMillis(1);
+
+        var outcome = lockRequest(lockAll(1)
+                .addPins(Pins.closing(bytes("old")))
+                .addPins(pin.setName(bytes("first")))
+                .addPins(pin.setName(bytes("second"))));
+
+        assertThat(outcome.getDeclinedPinsList()).map(DeclinedPin::getName).containsExactly(bytes("second"));
+        assertThat(entry.getPinsList()).map(Pin::getName).containsExactly(bytes("old"), bytes("first"));
+        assertThat(write(Pins.take(pin, SlotRange.ALL)).getLocked()).isTrue();
+        lockRequest(lock(2));
+        assertThat(write(Pins.take(pin, SlotRange.ALL)).getRejected().getReason())
+                .isEqualTo(ErrorReason.TOO_MANY_SNAPSHOTS);
+    }
+
+    @Test
+    void theResponseToARetriedPinDoesNotDescribeItsStateBecauseItHasALaterIndex() {
+        var stamp = SessionStamp.newBuilder().setClientId(LANE).setSequence(1).build();
+        var take = new Evaluator.Request(
+                stamp, List.of(Pins.take(Pin.newBuilder().setName(bytes("s")).setLifetimeMillis(1), SlotRange.ALL)));
+
+        assertThat(commit(take).getFirst().hasParts()).isTrue();
+        assertThat(commit(take).getFirst())
+                .isEqualTo(Outcome.newBuilder().setPinned(bytes("s")).build());
     }
 
     private void forceRecovery() {

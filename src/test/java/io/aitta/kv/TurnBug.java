@@ -14,8 +14,10 @@ enum TurnBug {
     WRITE_SET_SENT_ONCE,
     READ_IGNORES_LOCK,
     WRITE_IGNORES_LOCK,
-    /** A turn without changes is answered before its commit. */
+    /** A turn without changes is answered before its commit or confirmation. */
     READ_ONLY_SKIPS_COMMIT,
+    /** The same for a turn that takes a snapshot. */
+    SNAPSHOT_SKIPS_CONFIRMATION,
     /** A partition releases its locks instead of asking the coordinator. */
     UNLOCK_BY_TIMEOUT,
 
@@ -43,6 +45,8 @@ enum TurnBug {
     SESSION_IS_NOT_CONSULTED,
     /** A replica serves a session read of a key that it still has locked. */
     SESSION_READ_IGNORES_LOCK,
+    /** A partition pins its state, but takes further writes, so the snapshot is torn. */
+    SNAPSHOT_DOES_NOT_LOCK,
     /** A turn waits for a partition that is down. */
     TURN_WAITS_FOR_EVER,
     LOCK_SPANS_SPLIT,

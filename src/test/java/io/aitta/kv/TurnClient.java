@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.TurnHistory.Call;
 import io.aitta.kv.TurnHistory.Command;
 import io.aitta.kv.TurnHistory.Verb;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.ErrorReason;
@@ -47,7 +50,11 @@ final class TurnClient {
             Verb.EXPIRE,
             Verb.PERSIST);
 
-    private record Pending(Call call, byte[] operation, boolean isScript) {}
+    private static final List<Command> ALL_READS = IntStream.range(0, KEYS)
+            .mapToObj(key -> new Command(Verb.READ, key, 0, 0))
+            .toList();
+
+    private record Pending(Call call, byte[] operation, boolean isScript, boolean isSnapshot) {}
 
     private final TurnWorld world;
     private final int id;
@@ -83,8 +90,7 @@ final class TurnClient {
 
     void readAllKeys() {
         isDone = false;
-        var reads = IntStream.range(0, KEYS).mapToObj(key -> new Command(Verb.READ, key, 0, 0));
-        add(reads.toList(), false, null);
+        add(ALL_READS, false, null);
         send(route());
     }
 
@@ -111,9 +117,10 @@ final class TurnClient {
 
     private void begin() {
         int choice = world.random.nextInt(40);
-        if (world.isMostlyLocal) {
-            var readAll = IntStream.range(0, KEYS).mapToObj(key -> new Command(Verb.READ, key, 0, 0));
-            add(id == 0 ? readAll.toList() : List.of(command(choice < 4 ? Verb.DELETE : Verb.PUSH)), false, null);
+        if (world.isMostlyLocal ? id == 0 && choice % 2 == 0 : !hasSession && world.chance(0.1)) {
+            takeSnapshot();
+        } else if (world.isMostlyLocal) {
+            add(id == 0 ? ALL_READS : List.of(command(choice < 4 ? Verb.DELETE : Verb.PUSH)), false, null);
             send(route());
         } else if (choice < 6) {
             read(call(List.of(command(Verb.READ)), false), found -> next());
@@ -222,7 +229,39 @@ final class TurnClient {
         var call = call(commands, watched != null);
         call.after = pending.isEmpty() ? null : pending.get(pending.size() - 1).call;
         var operation = TurnCommands.operationOf(commands, isScript, watched);
-        pending.add(new Pending(call, Operations.encode(operation, hasSession ? nextStamp() : null), isScript));
+        // As for a lane, which leaves the repetition of a read to its caller.
+        operation.setIsRepeatable(!hasSession
+                && watched == null
+                && commands.stream().allMatch(each -> each.verb() == Verb.READ)
+                && remaining > 0);
+        pending.add(new Pending(call, Operations.encode(operation, hasSession ? nextStamp() : null), isScript, false));
+    }
+
+    /** In the history, a snapshot is a read of all keys. */
+    private void takeSnapshot() {
+        var pin = Pin.newBuilder()
+                .setName(ByteString.copyFromUtf8(id + "-" + elements++))
+                .setLifetimeMillis(1);
+        pending.add(new Pending(call(ALL_READS, false), Pins.take(pin, SlotRange.ALL), false, true));
+        send(COORDINATOR);
+    }
+
+    private List<String> readAt(Outcome snapshot) {
+        world.count("a snapshot is read");
+        var replies = new String[KEYS];
+        for (int part = 0; part < snapshot.getLockedAtCount(); part++) {
+            var partition = world.partitions.get(snapshot.getLockedAt(part).getPartition());
+            var slots = SlotRanges.decode(snapshot.getParts().getSlots(part));
+            for (int number = 0; number < KEYS; number++) {
+                var key = TurnCommands.key(number);
+                if (slots.contains(KeySlots.slotOf(key))) {
+                    var found = partition.read(
+                            key, snapshot.getPinned(), snapshot.getParts().getTimeMillis());
+                    replies[number] = TurnCommands.textOf(found.elements());
+                }
+            }
+        }
+        return List.of(replies);
     }
 
     private SessionStamp nextStamp() {
@@ -244,6 +283,7 @@ final class TurnClient {
         for (var each : pending) {
             // A script that leaves its partition would be overtaken by the next transaction.
             if (each.call.isWatching
+                    || each.isSnapshot
                     || each.call.commands.get(0).verb() == Verb.FLUSH
                     || each.isScript && pending.size() > 1) {
                 return COORDINATOR;
@@ -308,7 +348,11 @@ final class TurnClient {
                 world.count("rejected: " + reason);
                 assertThat(reason)
                         .as("%s", outcome)
-                        .isIn(ErrorReason.DISK_FULL, ErrorReason.NO_QUORUM, ErrorReason.REQUEST_TOO_SLOW);
+                        .isIn(
+                                ErrorReason.DISK_FULL,
+                                ErrorReason.NO_QUORUM,
+                                ErrorReason.REQUEST_TOO_SLOW,
+                                Verdict.Answered.RESPONSE_NOT_KEPT);
                 // Another attempt under the client's own session may still take effect.
                 pending.removeIf(each -> each.call == call && !hasSession);
             } else {
@@ -325,7 +369,7 @@ final class TurnClient {
 
     private void onDone(Call call, Outcome outcome) {
         pending.removeIf(each -> each.call == call);
-        complete(call, TurnCommands.repliesOf(outcome));
+        complete(call, outcome.hasPinned() ? readAt(outcome) : TurnCommands.repliesOf(outcome));
         if (call.isWatching) {
             world.count(call.replies == null ? "a watch aborts" : "a watch holds");
         }

@@ -106,6 +106,7 @@ final class TurnCoordinator {
 
         long begunNanos;
         byte[] uncommitted;
+        boolean isConfirming;
 
         Primary(long term, MemoryState store) {
             this.term = term;
@@ -126,7 +127,7 @@ final class TurnCoordinator {
         }
 
         private boolean isEvaluating() {
-            return taken > 0 && uncommitted == null;
+            return taken > 0 && uncommitted == null && !isConfirming;
         }
 
         private void tick() {
@@ -154,7 +155,11 @@ final class TurnCoordinator {
                 coordinator.begin(requests, world.wallMicros(skewMillis), world.pick(List.of(2_000, 500_000)), 20);
             }
             coordinator.proceed(this::launch).forEach(this::send);
-            if (coordinator.isEvaluated() && world.hasFaults && world.chance(0.02)) {
+            if (isConfirming) {
+                return;
+            } else if (coordinator.mayBeConfirmed() && !(world.hasFaults && world.chance(0.05))) {
+                confirm();
+            } else if (coordinator.isEvaluated() && world.hasFaults && world.chance(0.02)) {
                 world.count("a turn is aborted");
                 coordinator.abort();
                 taken = 0;
@@ -191,13 +196,30 @@ final class TurnCoordinator {
             return false;
         }
 
-        private void append(Evaluator.Result result) {
+        /** The majority's response may arrive when the primary is deposed already. */
+        private void confirm() {
+            isConfirming = true;
+            Runnable finish = () -> {
+                isConfirming = false;
+                taken = 0;
+                world.count("a turn is confirmed instead of committed");
+                responseTo(coordinator.finishConfirmed().result()).run();
+                proceed();
+            };
+            world.after(world.delayNanos(), () -> {
+                if (current == this || isAnsweredEarly(queue.subList(0, taken))) {
+                    world.after(world.delayNanos(), finish);
+                }
+            });
+        }
+
+        /** Removes the answered requests from the queue, and returns the action that responds to them. */
+        private Runnable responseTo(Evaluator.Result result) {
             assertThat(result.bugs()).isEmpty();
-            uncommitted = result.entry();
             var answered = queue.subList(0, result.responses().size());
             var requests = List.copyOf(answered);
             answered.clear();
-            Runnable respond = () -> {
+            return () -> {
                 for (int i = 0; i < requests.size(); i++) {
                     var reply = requests.get(i).reply;
                     var outcomes = result.responses().get(i).stream()
@@ -206,7 +228,14 @@ final class TurnCoordinator {
                     world.send(() -> reply.accept(outcomes, 0));
                 }
             };
-            if (world.bug == TurnBug.READ_ONLY_SKIPS_COMMIT && onlyReads(requests)) {
+        }
+
+        private void append(Evaluator.Result result) {
+            uncommitted = result.entry();
+            boolean isEarly =
+                    isAnsweredEarly(queue.subList(0, result.responses().size()));
+            Runnable respond = responseTo(result);
+            if (isEarly) {
                 respond.run();
             }
             world.after(world.delayNanos(), () -> {
@@ -226,15 +255,20 @@ final class TurnCoordinator {
             });
         }
 
-        private boolean onlyReads(List<Queued> requests) {
-            return requests.stream()
+        private boolean isAnsweredEarly(List<Queued> requests) {
+            var operations = requests.stream()
                     .flatMap(queued -> queued.request.operations().stream())
-                    .map(bytes -> store.parse(Operation.parser(), bytes))
-                    .allMatch(operation -> !operation.hasDeleteRange()
+                    .map(bytes -> store.parse(Operation.parser(), bytes));
+            return switch (world.bug) {
+                case SNAPSHOT_SKIPS_CONFIRMATION -> operations.allMatch(Operation::hasPin);
+                case READ_ONLY_SKIPS_COMMIT ->
+                    operations.allMatch(operation -> operation.hasRedis()
                             && operation.getRedis().getCommandsList().stream()
                                     .allMatch(command -> command.getArguments(0)
                                             .toStringUtf8()
                                             .equals("lrange")));
+                default -> false;
+            };
         }
 
         /** Sends a message, and passes on its first response, or a failure after the timeout. */
@@ -256,7 +290,9 @@ final class TurnCoordinator {
             world.after(world.chance(0.3) ? message.timeoutNanos() : (5 + world.random.nextInt(300)) * MILLI, fail);
             if (message instanceof TurnMessage.SendLockRequest lock) {
                 boolean isFar = world.isMostlyLocal && world.hasFaults && lock.partition() == 0;
-                world.after(isFar ? world.random.nextInt(280) * MILLI : 0, () -> sendLockRequest(lock, respond));
+                long waitNanos = lock.mayWait() ? world.random.nextLong(Coordinator.STEADY_NANOS) : 0;
+                world.after(
+                        isFar ? world.random.nextInt(280) * MILLI : waitNanos, () -> sendLockRequest(lock, respond));
             } else if (message instanceof TurnMessage.ReadRows read) {
                 world.send(() -> world.partitions
                         .get(read.partition())

@@ -32,11 +32,9 @@ import io.aitta.proto.record.v1.WatermarkResponse;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayDeque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
@@ -55,8 +53,8 @@ final class TurnPartition {
 
     final int id;
 
-    /** The names of the pins that the log has opened, and not closed. */
-    final Set<ByteString> pins = new HashSet<>();
+    /** The states that the log has pinned, and not closed, by their names. */
+    final Map<ByteString, MemoryState> pins = new HashMap<>();
 
     private final TurnWorld world;
     private final TurnWatermarks watermarks;
@@ -160,7 +158,11 @@ final class TurnPartition {
                 reply.accept(outcomes, index);
                 world.recoveries.onResponse(this, lockRequest);
             });
-            if (world.bug == TurnBug.UNDECLARED_KEY_IS_NOT_LOCKED
+            if (world.bug == TurnBug.SNAPSHOT_DOES_NOT_LOCK
+                    && lockRequest.getPinsList().stream().anyMatch(Pins::opens)) {
+                commitAll();
+                replaceLocks(primary.applied.getLocks().toBuilder().clearAll());
+            } else if (world.bug == TurnBug.UNDECLARED_KEY_IS_NOT_LOCKED
                     && new LockedKeys(before).areHeldBy(lockRequest.getTurn())) {
                 commitAll();
                 replaceLocks(before.toBuilder());
@@ -245,13 +247,6 @@ final class TurnPartition {
 
     private void apply(Effects effects) {
         watermarks.beforeApply(effects, versions);
-        for (var pin : effects.getPinsList()) {
-            if (pin.getLifetimeMillis() == 0) {
-                pins.remove(pin.getName());
-            } else {
-                pins.add(pin.getName());
-            }
-        }
         for (var change : EffectsCodec.forWatchers(effects)) {
             world.trace(() -> "partition " + id + ": " + change.getKind() + " "
                     + change.getKey().toStringUtf8());
@@ -261,6 +256,13 @@ final class TurnPartition {
             versions.put(change.getKey(), change.getVersion());
         }
         apply(effects, primary);
+        for (var pin : effects.getPinsList()) {
+            if (Pins.opens(pin)) {
+                pins.computeIfAbsent(pin.getName(), name -> copyOfPrimary());
+            } else {
+                pins.remove(pin.getName());
+            }
+        }
         world.recoveries.onApplied(id, effects, primary, versions);
         unreplicated.add(effects);
         var follower = secondary;
@@ -320,6 +322,13 @@ final class TurnPartition {
 
     MemoryState copyOfPrimary() {
         return TurnRecoveries.copyOf(primary);
+    }
+
+    /** A read at a snapshot. */
+    Found read(ByteString key, ByteString snapshot, long timeMillis) {
+        var state = pins.get(snapshot);
+        return read(key, state, Math.max(timeMillis, state.timestampMillis), true)
+                .orElseThrow();
     }
 
     /** A session read at the secondary; empty if it has to be tried again. */

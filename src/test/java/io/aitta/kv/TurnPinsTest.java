@@ -30,7 +30,7 @@ class TurnPinsTest {
         var taken = take("taken").getFirst().getPinned();
 
         assertThat(world.partitions.values())
-                .allSatisfy(partition -> assertThat(partition.pins).containsExactly(taken));
+                .allSatisfy(partition -> assertThat(partition.pins).containsOnlyKeys(taken));
     }
 
     /** Runs the world for a few seconds, and returns the outcome. */

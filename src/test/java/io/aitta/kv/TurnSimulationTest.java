@@ -72,20 +72,21 @@ class TurnSimulationTest {
 
     private static long seedThatFinds(TurnBug planted) {
         return switch (planted) {
-            case WRITE_SET_SENT_ONCE, REVISION_IS_NOT_REPORTED -> 3;
-            case WRITE_SET_NOT_STORED -> 5;
-            case LOCK_SPANS_SPLIT -> 6;
-            case NO_FENCE, SET_ASIDE_WRITE_IS_OVERTAKEN, WATCH_IGNORES_HISTORY -> 7;
-            case PARTITION_NEVER_ASKS -> 9;
+            case SESSION_IS_NOT_CONSULTED -> 2;
+            case WRITE_SET_SENT_ONCE, REVISION_IS_NOT_REPORTED, SNAPSHOT_DOES_NOT_LOCK -> 3;
+            case WRITE_SET_NOT_STORED -> 6;
+            case NO_FENCE, WATCH_IGNORES_HISTORY -> 7;
             case LOST_LOCK_IS_TAKEN_AGAIN -> 10;
-            case FULL_DISK_REJECTS_WRITE_SET -> 11;
-            case TIME_IS_NOT_RAISED -> 14;
-            case LOST_LOCK_IS_NOT_EXPECTED -> 17;
-            case TURN_WAITS_FOR_EVER -> 31;
-            case REPORT_IGNORES_COORDINATOR -> 37;
-            case READ_ONLY_SKIPS_COMMIT -> 44;
-            case LOCKED_WRITE_IS_OVERTAKEN -> 55;
-            case EXPIRY_IGNORES_LOCK -> 403;
+            case LOCK_SPANS_SPLIT, PARTITION_NEVER_ASKS, SET_ASIDE_WRITE_IS_OVERTAKEN -> 14;
+            case SNAPSHOT_SKIPS_CONFIRMATION -> 20;
+            case FULL_DISK_REJECTS_WRITE_SET -> 21;
+            case LOST_LOCK_IS_NOT_EXPECTED -> 22;
+            case REPORT_IGNORES_COORDINATOR -> 45;
+            case TIME_IS_NOT_RAISED -> 67;
+            case LOCKED_WRITE_IS_OVERTAKEN -> 90;
+            case TURN_WAITS_FOR_EVER -> 99;
+            case EXPIRY_IGNORES_LOCK -> 557;
+            case READ_ONLY_SKIPS_COMMIT -> 628;
             default -> 1;
         };
     }

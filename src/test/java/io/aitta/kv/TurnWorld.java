@@ -55,6 +55,7 @@ final class TurnWorld extends World<Random> {
 
     private final List<TurnClient> clients =
             IntStream.range(0, CLIENTS).mapToObj(id -> new TurnClient(this, id)).toList();
+    private final boolean hasCloseClocks;
     private final double lossRate;
     private final double delayRate;
     private final int faultPauseMillis;
@@ -69,6 +70,7 @@ final class TurnWorld extends World<Random> {
         delayRate = pick(List.of(0.01, 0.05, 0.2));
         faultPauseMillis = pick(List.of(100, 400, 1500));
         isMostlyLocal = seed % 4 == 0;
+        hasCloseClocks = seed % 3 == 2;
         int count = 2 + random.nextInt(2);
         for (int id = 0; id < count; id++) {
             topology.put(id, SlotRange.evenPart(id, count));
@@ -205,7 +207,8 @@ final class TurnWorld extends World<Random> {
     }
 
     long randomSkewMillis() {
-        return random.nextInt(200);
+        // Only between close clocks can a turn end without a log entry.
+        return random.nextInt(hasCloseClocks ? 15 : 200);
     }
 
     void count(String what) {

@@ -1,5 +1,8 @@
 package io.aitta.api.scan;
 
+import com.google.common.collect.ImmutableSet;
+import com.google.common.collect.Lists;
+import com.google.common.collect.Streams;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -16,6 +19,7 @@ import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Pins;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PinnedReply;
@@ -26,6 +30,7 @@ import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
 import io.aitta.proto.record.v1.Pin;
+import io.aitta.proto.record.v1.PinnedParts;
 import io.aitta.proto.v1.CloseSnapshotRequest;
 import io.aitta.proto.v1.CloseSnapshotResponse;
 import io.aitta.proto.v1.ErrorReason;
@@ -35,21 +40,22 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
- * Takes and closes the snapshots of tables. One operation makes the replicas {@linkplain Pins pin} their states. Each primary is
- * then asked for what it has pinned, because it declines a pin at its limit, and its position is part of the {@link TableSnapshot}.
+ * Takes and closes the snapshots of tables. One operation makes the replicas {@linkplain Pins pin} their states. Its outcome
+ * has their positions, which are the {@link TableSnapshot}. A client's close waits for nothing ({@link PendingCloses}).
  *
  * <p>A name begins with a hash of the request id, and ends with random bytes. So each attempt of a request has its own snapshot, and
  * can close it without harming another attempt. A client closes by the hash, and so also what the attempts with lost responses took.
  *
  * <p>Methods throw {@link ApiException}, or fail their stages with one.
  */
-public record SnapshotService(PartitionAccess partitions, Routing routing, RequestValidator checks) {
+public final class SnapshotService {
     private static final Duration DEFAULT_LIFETIME = Duration.ofMinutes(5);
     private static final Duration MAX_LIFETIME = Duration.ofHours(1);
 
@@ -62,7 +68,21 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
     private static final int REQUEST_BYTES = 16;
     private static final int ATTEMPT_BYTES = 8;
 
-    private record Part(int partition, PinnedReply.Values state) {}
+    private record Part(WatchPosition position, long timeMillis) {}
+
+    private final PartitionAccess partitions;
+    private final Routing routing;
+    private final RequestValidator checks;
+    private final PendingCloses closes = new PendingCloses(
+            this::attempt,
+            (delay, task) -> CompletableFuture.delayedExecutor(delay.toNanos(), TimeUnit.NANOSECONDS)
+                    .execute(task));
+
+    public SnapshotService(PartitionAccess partitions, Routing routing, RequestValidator checks) {
+        this.partitions = partitions;
+        this.routing = routing;
+        this.checks = checks;
+    }
 
     public CompletionStage<TakeSnapshotResponse> take(TakeSnapshotRequest request, Call call) {
         TableRoutes table = tableOf(request);
@@ -113,13 +133,21 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
         } else {
             pin.clearOwner();
         }
-        return send(table, slots, Pins.take(pin, slots), call, call.deadlineNanos())
+        List<PendingCloses.Close> carried = Feature.CARRIED_CLOSES.isEnabledAt(table.clusterVersion())
+                ? closes.takeFor(idsOf(table, table.partitionsIn(slots)))
+                : List.of();
+        byte[] operation = Pins.take(pin, slots, Lists.transform(carried, PendingCloses.Close::pin));
+        // As a stage, so that even an exception at once settles the carried closes.
+        return CompletableFuture.completedFuture(operation)
+                .thenCompose(take -> send(table, slots, take, call, call.deadlineNanos()))
                 .thenCompose(pinned -> {
                     if (pinned.reply() instanceof WriteReply.Unknown && renews(table)) {
                         send(table, slots, Pins.undo(pin.getName(), slots), call, laterDeadline());
                     }
-                    return confirm(pinned, table, slots, call);
-                });
+                    return snapshotIn(pinned, table, slots, call);
+                })
+                .whenComplete((snapshot, failure) ->
+                        closes.settle(carried, failure == null ? partitionsOf(snapshot) : Set.of()));
     }
 
     private CompletionStage<Response> send(
@@ -151,7 +179,7 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
         return (int) (millis == 0 ? DEFAULT_LIFETIME.toMillis() : millis);
     }
 
-    private CompletionStage<TableSnapshot> confirm(Response pinned, TableRoutes table, SlotRange slots, Call call) {
+    private CompletionStage<TableSnapshot> snapshotIn(Response pinned, TableRoutes table, SlotRange slots, Call call) {
         Outcome outcome = PartitionRequest.outcome(pinned.reply(), Outcome.getDefaultInstance(), call);
         ByteString name = outcome.getPinned();
         List<PartitionIndex> entries = pinned.partition().isCoordinator()
@@ -160,8 +188,12 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                         .setPartition(pinned.partition().partition())
                         .setIndex(pinned.reply().index())
                         .build());
-        var parts =
-                entries.stream().map(entry -> partOf(table, name, entry, call)).toList();
+        var parts = Streams.mapWithIndex(
+                        entries.stream(),
+                        (entry, i) -> outcome.hasParts()
+                                ? CompletableFuture.completedFuture(partOf(entry, outcome.getParts(), (int) i))
+                                : askForPart(table, name, entry, call))
+                .toList();
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
                 .thenApply(all -> snapshotOf(
                         name,
@@ -169,11 +201,8 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                         slots,
                         parts.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((snapshot, failure) -> {
-                    Runnable close = () -> sendToEach(
-                            table,
-                            entries.stream().map(PartitionIndex::getPartition),
-                            Pins.close(name),
-                            laterDeadline());
+                    var pinnedIn = idsOf(table, entries.stream().mapToInt(PartitionIndex::getPartition));
+                    Runnable close = () -> sendToEach(pinnedIn, Pins.close(name), laterDeadline());
                     if (failure == null) {
                         call.context().ifAbandoned(close);
                     } else {
@@ -182,11 +211,20 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                 });
     }
 
-    private CompletableFuture<Part> partOf(TableRoutes table, ByteString name, PartitionIndex entry, Call call) {
+    private static Part partOf(PartitionIndex entry, PinnedParts parts, int position) {
+        var slots = SlotRanges.decode(parts.getSlots(position));
+        return new Part(new WatchPosition(entry.getPartition(), slots, entry.getIndex()), parts.getTimeMillis());
+    }
+
+    /** For an outcome that does not describe the pinned states: see {@code Outcome.parts}. */
+    private CompletableFuture<Part> askForPart(TableRoutes table, ByteString name, PartitionIndex entry, Call call) {
         return partitions
                 .pinned(idOf(table, entry.getPartition()), name, entry.getIndex(), call.deadlineNanos())
                 .thenApply(reply -> switch (reply) {
-                    case PinnedReply.Values state -> new Part(entry.getPartition(), state);
+                    case PinnedReply.Values state ->
+                        new Part(
+                                new WatchPosition(entry.getPartition(), state.slots(), state.index()),
+                                state.timestampMillis());
                     case Rejection rejection ->
                         throw rejection.reason() == ErrorReason.SNAPSHOT_EXPIRED
                                 ? ApiException.of(
@@ -200,14 +238,10 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
 
     private static TableSnapshot snapshotOf(ByteString name, TableRoutes table, SlotRange slots, List<Part> parts) {
         var positions = parts.stream()
-                .map(part -> new WatchPosition(part.partition, part.state.slots(), part.state.index()))
-                .flatMap(position -> position.within(slots).stream())
+                .flatMap(part -> part.position.within(slots).stream())
                 .sorted(Comparator.comparingInt(position -> position.slots().first()))
                 .toList();
-        long timeMillis = parts.stream()
-                .mapToLong(part -> part.state.timestampMillis())
-                .max()
-                .orElseThrow();
+        long timeMillis = parts.stream().mapToLong(Part::timeMillis).max().orElseThrow();
         return new TableSnapshot(name, timeMillis, new WatchToken(table, positions));
     }
 
@@ -234,10 +268,23 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
         }
         ByteString name = snapshot.name();
         // A shorter name is made up, and as a prefix it would close the snapshots of others.
-        byte[] close = renews(table) && name.size() >= REQUEST_BYTES
-                ? Pins.closeAll(name.substring(0, REQUEST_BYTES))
-                : Pins.close(name);
-        return sendToEach(snapshot, close, call.deadlineNanos());
+        Pin close = renews(table) && name.size() >= REQUEST_BYTES
+                ? Pins.closingAll(name.substring(0, REQUEST_BYTES))
+                : Pins.closing(name);
+        return closes.offer(new PendingCloses.Close(partitionsOf(snapshot), close))
+                ? CompletableFuture.completedFuture(List.of())
+                : sendToEach(partitionsOf(snapshot), Pins.close(close), call.deadlineNanos());
+    }
+
+    /** Returns whether each partition has logged the close, or is gone. */
+    private CompletionStage<Boolean> attempt(PendingCloses.Close close) {
+        return sendToEach(close.partitions(), Pins.close(close.pin()), laterDeadline())
+                .thenApply(responses -> responses.stream()
+                        .map(Response::reply)
+                        .allMatch(reply -> reply instanceof WriteReply.Done done
+                                ? !done.decode().hasRejected()
+                                : reply instanceof Rejection rejection
+                                        && rejection.reason() == ErrorReason.PARTITION_NOT_FOUND));
     }
 
     private CompletionStage<List<Response>> closeUnknown(CloseSnapshotRequest request, TableRoutes table, Call call) {
@@ -250,13 +297,15 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
                 .hash(0)
                 .orElseThrow();
         return sendToEach(
-                table, IntStream.range(0, table.partitions()).boxed(), Pins.closeAll(prefix), call.deadlineNanos());
+                idsOf(table, IntStream.range(0, table.partitions())),
+                Pins.close(Pins.closingAll(prefix)),
+                call.deadlineNanos());
     }
 
     /** Renews a snapshot from {@link #takeRenewed}, on any node, without waiting for the outcome. */
     void renew(TableSnapshot snapshot, Duration timeout) {
         if (renews(snapshot.positions().table())) {
-            sendToEach(snapshot, Pins.renew(snapshot.name(), (int) timeout.toMillis()), laterDeadline());
+            sendToEach(partitionsOf(snapshot), Pins.renew(snapshot.name(), (int) timeout.toMillis()), laterDeadline());
         }
     }
 
@@ -267,18 +316,20 @@ public record SnapshotService(PartitionAccess partitions, Routing routing, Reque
 
     /** Closes a snapshot without waiting for the outcome. */
     void discard(TableSnapshot snapshot) {
-        sendToEach(snapshot, Pins.close(snapshot.name()), laterDeadline());
+        sendToEach(partitionsOf(snapshot), Pins.close(snapshot.name()), laterDeadline());
     }
 
-    private CompletionStage<List<Response>> sendToEach(TableSnapshot snapshot, byte[] operation, long deadlineNanos) {
+    private static Set<PartitionId> partitionsOf(TableSnapshot snapshot) {
         var pinned = snapshot.positions();
-        return sendToEach(
-                pinned.table(), pinned.positions().stream().map(WatchPosition::partition), operation, deadlineNanos);
+        return idsOf(pinned.table(), pinned.positions().stream().mapToInt(WatchPosition::partition));
     }
 
-    private CompletionStage<List<Response>> sendToEach(
-            TableRoutes table, Stream<Integer> pinned, byte[] operation, long deadlineNanos) {
-        var writes = pinned.map(partition -> Write.toPartition(idOf(table, partition), operation));
+    private static Set<PartitionId> idsOf(TableRoutes table, IntStream numbers) {
+        return numbers.mapToObj(partition -> idOf(table, partition)).collect(ImmutableSet.toImmutableSet());
+    }
+
+    private CompletionStage<List<Response>> sendToEach(Set<PartitionId> pinned, byte[] operation, long deadlineNanos) {
+        var writes = pinned.stream().map(partition -> Write.toPartition(partition, operation));
         return partitions.writeAll(writes.toList(), Acknowledgement.QUORUM, deadlineNanos);
     }
 

@@ -15,9 +15,11 @@ import io.aitta.kv.LogTail;
 import io.aitta.kv.SessionTable;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.TurnWrites;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>The batch is evaluated once, over the locked rows. It pauses whenever it needs further locks or rows, and while
  *       a {@link WaitingAttempt} runs on another thread.
  *   <li>{@link #finish} returns one log entry, with the outcomes and each partition's write set. Its commit is the
- *       commit of the transactions, also of those that only read (rule 6).
+ *       commit of the transactions. A turn that only reads may instead {@link #finishConfirmed} (rule 6).
  *   <li>{@link #applied} begins the next turn, whose lock requests deliver the write sets and release the locks.
  * </ol>
  *
@@ -45,6 +47,9 @@ import org.jspecify.annotations.Nullable;
 public final class Coordinator {
 
     public static final long TICK_NANOS = 10_000_000;
+
+    /** While turns follow each other this closely, the release of a turn's locks may wait to share the entry of later ones. */
+    public static final long STEADY_NANOS = 20_000_000;
 
     private sealed interface State {}
 
@@ -65,10 +70,15 @@ public final class Coordinator {
     private final Participants participants;
     private final StoredWriteSets stored;
     private final LogClock clock;
-    private final Linger linger = new Linger();
 
     /** For the write sets that are not acknowledged yet. A turn's rows and changes claim {@link WorkMemory}. */
     private final HeapPool.Charge writeSetMemory;
+
+    /** When the last turn has ended; empty before the first. */
+    private OptionalLong endedNanos = OptionalLong.empty();
+
+    /** Whether the newest turn has begun within {@link #STEADY_NANOS} after the one before. */
+    private boolean isSteady;
 
     private State state = new Idle();
     private LogTail tail;
@@ -129,7 +139,7 @@ public final class Coordinator {
             var pool = settings.heap().pool(HeapShare.SESSIONS);
             sessions = new SessionTable(store, tail.slots(), sessionFloorMillis, settings.sessionLimits(), pool);
         }
-        linger.onBatch(nanos());
+        isSteady = endedNanos.isPresent() && nanos() - endedNanos.getAsLong() < STEADY_NANOS;
         clock.advanceToMicros(nowMicros);
         sessions.evictUnused(clock.millis(), settings.timeLimit().clock().getAsLong());
         var capacity = new EntryBuilder.Capacity(maxBytes, maxOperations);
@@ -149,9 +159,7 @@ public final class Coordinator {
         if (state instanceof Evaluating evaluating && evaluating.turn.proceed(messages, launcher)) {
             state = new Evaluated(evaluating.turn);
         }
-        if (!linger.holdsBack(nanos())) {
-            participants.addLockRequests(messages, nanos());
-        }
+        participants.addLockRequests(messages, isSteady, nanos());
         writeSetMemory.set(participants.unacknowledgedBytes());
         return messages;
     }
@@ -169,6 +177,26 @@ public final class Coordinator {
         var built = evaluated.turn.build(stored);
         state = new Committing(evaluated.turn, built);
         return built.result();
+    }
+
+    /** Whether the turn is evaluated, and needs no log entry if a majority confirms the primary. */
+    public boolean mayBeConfirmed() {
+        return state instanceof Evaluated evaluated && evaluated.turn.needsNoEntry();
+    }
+
+    /** The outcomes of a turn that has no log entry, and its statistics. */
+    public record Confirmed(Result result, TurnSummary summary) {}
+
+    /**
+     * Ends a turn that {@link #mayBeConfirmed}. Since it was evaluated, a majority must have been in the primary's term. So no later
+     * coordinator can have released its locks before it had read everything.
+     */
+    public Confirmed finishConfirmed() {
+        if (!(state instanceof Evaluated evaluated && mayBeConfirmed())) {
+            throw Invariant.broken("a turn ends without the log entry that it needs");
+        }
+        var turn = evaluated.turn;
+        return new Confirmed(turn.resultWith(new byte[0]), end(turn, turn.writeSets()));
     }
 
     /** Ends an evaluated turn without effect, because the log takes no entry now. */
@@ -194,19 +222,25 @@ public final class Coordinator {
         table.unloadIfMemoryIsShort(List.of());
         sessionFloorMillis = table.floorMillis();
         tail = committing.built.tail();
-        committing.turn.closeUnusedPins(true);
-        participants.committed(committing.built.writeSets());
-        committing.turn.close();
-        var summary = committing.turn.summary();
-        linger.onCommit(summary.nanos(), nanos());
+        return end(committing.turn, committing.built.writeSets());
+    }
+
+    private TurnSummary end(Turn turn, Map<Integer, TurnWrites> writeSets) {
+        turn.closeUnusedPins(true);
+        participants.committed(writeSets);
+        turn.close();
+        endedNanos = OptionalLong.of(nanos());
         state = new Idle();
-        return summary;
+        return turn.summary();
     }
 
     // ---- the partitions -----------------------------------------------------------------------------------------
 
     /** Takes the one response to a message that {@link #proceed} has returned. */
     public void onResponse(TurnMessage.Response response) {
+        if (response.request() instanceof TurnMessage.SendLockRequest sent && participants.hasReplaced(sent)) {
+            return;
+        }
         var turn = state instanceof Evaluating evaluating ? evaluating.turn : null;
         if (response instanceof TurnMessage.LockResponse lockResponse) {
             if (participants.onLockResponse(lockResponse, nanos())) {

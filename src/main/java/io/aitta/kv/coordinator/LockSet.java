@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Pins;
 import io.aitta.kv.coordinator.Participant.Outage;
 import io.aitta.kv.coordinator.TurnMessage.ReadRows;
 import io.aitta.kv.rows.FieldKey;
@@ -65,6 +66,8 @@ final class LockSet {
     private final Map<WatchedKey, Boolean> changed = new HashMap<>();
     private final Map<SessionRecord, ByteString> knownOutcomes = new HashMap<>();
     private final Set<Pin> pinned = new HashSet<>();
+
+    private final Map<ByteString, String> declinedPins = new HashMap<>();
 
     /** The pins that the partition may have logged, even if it has not responded. */
     private final Set<Pin> requestedPins = new LinkedHashSet<>();
@@ -218,7 +221,7 @@ final class LockSet {
     /** Has the next lock request close the turn's pins, except for those with these names. */
     void closePinsExcept(Set<ByteString> names) {
         for (var pin : requestedPins) {
-            if (!names.contains(pin.getName())) {
+            if (Pins.opens(pin) && !names.contains(pin.getName())) {
                 participant.closePin(pin.getName());
             }
         }
@@ -324,6 +327,7 @@ final class LockSet {
         locked.addAll(request.getKeysList());
         isAllLocked |= request.hasAll();
         pinned.addAll(request.getPinsList());
+        outcome.getDeclinedPinsList().forEach(declined -> declinedPins.put(declined.getName(), declined.getMessage()));
         for (int i = 0; i < request.getWatchedCount(); i++) {
             changed.put(request.getWatched(i), outcome.getChanged(i));
         }
@@ -384,6 +388,10 @@ final class LockSet {
 
     long lockIndex() {
         return lockIndex;
+    }
+
+    Optional<String> rejectionOfPin(ByteString name) {
+        return Optional.ofNullable(declinedPins.get(name));
     }
 
     boolean hasChanged(WatchedKey watched) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Pins;
 import io.aitta.kv.coordinator.TurnMessage.SendLockRequest;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.LockOutcome;
@@ -19,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What the coordinator's primary knows about one partition, from turn to turn. A partition has one lock request in
- * flight, so responses need no ordering. Every lock request carries the partition's write set until one is acknowledged
+ * flight, so responses need no ordering. Only a release that may wait is replaced by the next request for locks, and its response is
+ * then ignored. Every lock request carries the partition's write set until one is acknowledged
  * (rule 4 in docs/internals/transaction-protocol.md).
  */
 final class Participant {
@@ -40,6 +42,9 @@ final class Participant {
     static final long MIN_PAUSE_NANOS = 20_000_000;
 
     private static final long MAX_PAUSE_NANOS = 250_000_000;
+
+    /** A larger write set does not wait for the next request for locks, which would carry it again. */
+    private static final long MAX_WAITING_BYTES = 256 << 10;
 
     private static final long NO_LOCKS = -1;
 
@@ -92,7 +97,7 @@ final class Participant {
     }
 
     void closePin(ByteString name) {
-        closedPins.add(Pin.newBuilder().setName(name).build());
+        closedPins.add(Pins.closing(name));
     }
 
     void mayHoldLocksOf(long counter) {
@@ -116,9 +121,14 @@ final class Participant {
         return lockedIn != NO_LOCKS && lockedIn < turn.getCounter();
     }
 
-    /** The lock request to send now, if any. A lock request without keys only releases the locks of earlier turns (rule 3). */
-    Optional<SendLockRequest> nextLockRequest(TurnNumber turn, long nowNanos) {
-        if (inFlight != null || !isBusy(turn) || pausedUntilNanos.orElse(nowNanos) - nowNanos > 0) {
+    /**
+     * The lock request to send now, if any. A lock request without keys only releases the locks of earlier turns (rule 3).
+     *
+     * @param isSteady whether further turns are likely to follow at once
+     */
+    Optional<SendLockRequest> nextLockRequest(TurnNumber turn, boolean isSteady, long nowNanos) {
+        boolean isFree = inFlight == null || inFlight.mayWait() && wanted != null;
+        if (!isFree || !isBusy(turn) || pausedUntilNanos.orElse(nowNanos) - nowNanos > 0) {
             return Optional.empty();
         }
         var lockRequest = wanted == null ? LockRequest.newBuilder() : wanted.toBuilder();
@@ -131,8 +141,17 @@ final class Participant {
         lockRequest.addAllPins(closedPins);
         pausedUntilNanos = OptionalLong.empty();
         sentNanos = nowNanos;
-        inFlight = new SendLockRequest(id, lockRequest.setTurn(turn).build());
+        boolean mayWait = isSteady
+                && wanted == null
+                && failure == null
+                && outage == null
+                && unacknowledgedBytes() <= MAX_WAITING_BYTES;
+        inFlight = new SendLockRequest(id, lockRequest.setTurn(turn).build(), mayWait);
         return Optional.of(inFlight);
+    }
+
+    boolean hasReplaced(SendLockRequest sent) {
+        return sent.mayWait() && sent != inFlight;
     }
 
     /**

@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  * The partitions of a table, as the coordinator's primary sees them during its term. It numbers the turns. There is
  * always a current turn, which may have no operations yet: its lock requests release the locks of the turns before it.
  *
- * <p>Invariant: the current turn ends only when its log entry is committed. Otherwise a lock request of the next turn could
+ * <p>Invariant: the current turn ends only when its log entry is committed, if it has one. Otherwise a lock request of the next turn could
  * release locks whose write set is still to come. Not thread-safe.
  */
 final class Participants {
@@ -63,11 +63,16 @@ final class Participants {
         of(partition).mayHoldLocksOf(0);
     }
 
-    /** Adds the lock requests that are due to {@code messages}. */
-    void addLockRequests(List<TurnMessage> messages, long nowNanos) {
+    /** Adds the lock requests that are due to {@code messages}: see {@link Participant#nextLockRequest}. */
+    void addLockRequests(List<TurnMessage> messages, boolean isSteady, long nowNanos) {
         for (var participant : byId.values()) {
-            participant.nextLockRequest(turn, nowNanos).ifPresent(messages::add);
+            participant.nextLockRequest(turn, isSteady, nowNanos).ifPresent(messages::add);
         }
+    }
+
+    /** Whether a later lock request has replaced this one, so that its response means nothing. */
+    boolean hasReplaced(SendLockRequest request) {
+        return of(request.partition()).hasReplaced(request);
     }
 
     /** Returns whether the response grants the locks that the current turn waits for. */

@@ -15,6 +15,7 @@ import io.aitta.kv.SessionTable;
 import io.aitta.kv.Verdict;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -22,7 +23,6 @@ import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SessionUpdate;
 import io.aitta.proto.record.v1.TurnWrites;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -114,6 +114,9 @@ final class Turn {
         batch = new TurnBatch(requests, rows, settings.commands());
         state = cursor.advance() ? new Locking() : new Complete();
         batch.declareFrom(cursor);
+        if (batch.onlyReads()) {
+            cursor.keepNoOutcomes();
+        }
     }
 
     // ---- responses ----------------------------------------------------------------------------------------------
@@ -121,7 +124,8 @@ final class Turn {
     void onGranted(TurnMessage.LockResponse response) {
         Invariant.check(!(state instanceof Waiting), "a partition grants locks during an attempt");
         rows.onGranted(response);
-        clock.raiseToMicros(response.outcome().getTimeMicros());
+        // The partition's next operation, which may be in the entry of a pin, is a microsecond later.
+        clock.raiseToMicros(response.outcome().getTimeMicros() + 1);
         entry.raiseRevision(response.outcome().getRevision());
     }
 
@@ -244,33 +248,39 @@ final class Turn {
 
     // ---- the end ------------------------------------------------------------------------------------------------
 
-    Built build(StoredWriteSets stored) {
+    /** Whether the evaluated turn has only read, at a time that its partitions will reach even without their write sets. */
+    boolean needsNoEntry() {
+        return batch.onlyReads()
+                && entry.isWithoutEffect()
+                && rows.wereLockedAfter(clock.millis() - Turns.UNLOGGED_MILLIS);
+    }
+
+    private static boolean isOwn(Change change) {
+        return change.hasFollowing() && !change.hasSlots();
+    }
+
+    /** By partition. */
+    Map<Integer, TurnWrites> writeSets() {
         var writeSets = new WriteSets(rows);
-        var ownChanges = new ArrayList<Change>();
-        for (var change : entry.changes()) {
-            if (change.hasFollowing() && !change.hasSlots()) {
-                ownChanges.add(change);
-            } else {
-                writeSets.add(change);
-            }
-        }
+        entry.changes().stream().filter(change -> !isOwn(change)).forEach(writeSets::add);
         runner.remembered().forEach(outcome -> writeSets.add(outcome.firstKey(), outcome.record()));
-        var byPartition = writeSets.build(participants.turn(), entry.revision(), clock.millis(), clock.shownMicros());
+        return writeSets.build(participants.turn(), entry.revision(), clock.millis(), clock.shownMicros());
+    }
+
+    Built build(StoredWriteSets stored) {
+        var ownChanges = entry.changes().stream().filter(Turn::isOwn).toList();
+        var byPartition = writeSets();
         var built = entry.build(sessions, clock.millis());
         var effects = built.effects()
                 .clearChanges()
                 .addAllChanges(ownChanges)
                 .addAllChanges(stored.update(byPartition, participants));
-        var result = new Evaluator.Result(
-                EffectsCodec.encode(effects),
-                cursor.responses(),
-                Map.of(),
-                entry.bugs(),
-                cursor.delayOfNext(),
-                0,
-                List.of(),
-                List.of());
-        return new Built(result, built.tail(), built.sessions(), byPartition);
+        return new Built(resultWith(EffectsCodec.encode(effects)), built.tail(), built.sessions(), byPartition);
+    }
+
+    Evaluator.Result resultWith(byte[] logEntry) {
+        return new Evaluator.Result(
+                logEntry, cursor.responses(), Map.of(), entry.bugs(), cursor.delayOfNext(), 0, List.of(), List.of());
     }
 
     /** Pins are logged with the locks, also for operations that are then rejected or left to a later turn. No client can close those. */

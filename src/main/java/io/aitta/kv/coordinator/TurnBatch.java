@@ -27,6 +27,8 @@ final class TurnBatch {
     private final TurnRows rows;
     private final CommandTable commands;
 
+    private boolean onlyReads = true;
+
     TurnBatch(List<Request> requests, TurnRows rows, CommandTable commands) {
         this.requests = requests;
         this.rows = rows;
@@ -42,10 +44,12 @@ final class TurnBatch {
             var operations = requests.get(request).operations();
             for (int position = 0; position < operations.size(); position++) {
                 if (rows.hasManyKeys()) {
+                    onlyReads = false;
                     return;
                 }
                 var decoded = TurnOperation.decode(operations.get(position), commands, rows.turn());
                 declared.put(new Position(request, position), decoded);
+                onlyReads &= decoded.filter(TurnOperation::isRepeatable).isPresent();
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);
                     operation.ranges().forEach(rows::prefetch);
@@ -53,6 +57,11 @@ final class TurnBatch {
                 });
             }
         }
+    }
+
+    /** Whether all operations of all requests are known to be {@linkplain TurnOperation#isRepeatable repeatable}. */
+    boolean onlyReads() {
+        return onlyReads;
     }
 
     /** Whether the cursor's operation belongs to this turn. */

@@ -21,8 +21,12 @@ public sealed interface TurnMessage {
         return TIMEOUT_NANOS;
     }
 
-    /** For the partition's primary, as an operation without a write session. */
-    record SendLockRequest(int partition, LockRequest lockRequest) implements TurnMessage {
+    /**
+     * For the partition's primary, as an operation without a write session.
+     *
+     * @param mayWait see {@link io.aitta.kv.Operations#mayWait}
+     */
+    record SendLockRequest(int partition, LockRequest lockRequest, boolean mayWait) implements TurnMessage {
         /** Allows for a network that carries only one megabyte a second. */
         @Override
         public long timeoutNanos() {

@@ -49,6 +49,13 @@ record TurnOperation(
         return operation.hasRedis() && !request.getTransaction() && commands.isRead(request.getCommands(0));
     }
 
+    /** Whether the operation may run twice. A snapshot that is taken twice has two names, and its client closes both. */
+    boolean isRepeatable() {
+        return session == null
+                && !operation.hasRequestId()
+                && (operation.getIsRepeatable() || Pins.opens(operation.getPin().getPin()));
+    }
+
     private static @Nullable SessionRecord sessionOf(Operation operation, CommandTable commands) {
         return !operation.hasSession() || operation.hasMarker()
                 ? null

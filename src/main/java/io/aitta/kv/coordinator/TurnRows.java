@@ -148,9 +148,24 @@ final class TurnRows {
         }
         boolean isMet = true;
         for (var lockSet : needed) {
+            snapshot.getClosesList().forEach(lockSet::needPin);
             isMet &= note(lockSet, lockSet.needPin(snapshot.getPin()));
         }
         return isMet;
+    }
+
+    /** Why some partition has not logged the pin with this name; empty if all have. */
+    Optional<String> rejectionOfPin(ByteString name) {
+        return lockSets.values().stream()
+                .flatMap(lockSet -> lockSet.rejectionOfPin(name).stream())
+                .findFirst();
+    }
+
+    /** Whether all partitions have taken their first locks of the turn after this time, in Unix milliseconds. */
+    boolean wereLockedAfter(long millis) {
+        return lockSets.values().stream()
+                .map(LockSet::grant)
+                .allMatch(grant -> grant == null || grant.getLockedSinceMillis() > millis);
     }
 
     /** See {@link LockSet#closePinsExcept}. */

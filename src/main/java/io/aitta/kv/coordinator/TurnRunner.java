@@ -16,6 +16,7 @@ import io.aitta.kv.Seals;
 import io.aitta.kv.Trials;
 import io.aitta.kv.Verdict;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.RequestWatch;
@@ -310,9 +311,7 @@ final class TurnRunner {
             entry.rollBack();
             return MISSED;
         }
-        byte[] outcome = result.hasRejected()
-                ? result.toByteArray()
-                : result.toBuilder().addAllLockedAt(rows.lockedAt()).build().toByteArray();
+        byte[] outcome = (result.hasRejected() ? result : withPositions(result)).toByteArray();
         var session = operation.session();
         var rejection = rejectionOf(operation, outcome);
         if (rejection != null) {
@@ -340,7 +339,23 @@ final class TurnRunner {
         return isRepeatable ? Verdict.Answered.unlogged(outcome) : new Verdict.Answered(outcome, false);
     }
 
+    private Outcome withPositions(Outcome result) {
+        var outcome = result.toBuilder().addAllLockedAt(rows.lockedAt());
+        if (result.hasParts()) {
+            var parts = outcome.getPartsBuilder().clearSlots();
+            outcome.getLockedAtList()
+                    .forEach(locked -> parts.addSlots(SlotRanges.encode(rows.slotsOf(locked.getPartition()))));
+        }
+        return outcome.build();
+    }
+
     private @Nullable Outcome rejectionOf(TurnOperation operation, byte[] outcome) {
+        var declined = operation.operation().hasPin()
+                ? rows.rejectionOfPin(operation.operation().getPin().getPin().getName())
+                : Optional.<String>empty();
+        if (declined.isPresent()) {
+            return Rejected.outcome(ErrorReason.TOO_MANY_SNAPSHOTS, declined.get());
+        }
         if (Seals.rejects(rows.sealLevel(), entry.ownChanges())) {
             return Seals.rejection(rows.sealLevel());
         }

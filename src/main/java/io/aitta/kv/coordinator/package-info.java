@@ -14,7 +14,6 @@
  *       {@code WaitingAttempt}, a {@code RowFetcher} reads the missing rows, and decides how far to read ahead.
  *   <li>{@code WriteSets} divides a turn's changes among the partitions, and {@code StoredWriteSets} keeps them in the
  *       coordinator's own store.
- *   <li>{@code Linger} decides whether the release of a turn's locks waits for the next batch.
  * </ul>
  *
  * <p>Nothing here sends a message, starts a thread or reads the system's clock. Requests to partitions are returned as

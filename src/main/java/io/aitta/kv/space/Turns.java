@@ -19,6 +19,12 @@ public final class Turns {
     /** Precedes all turns. It is the newest turn of a partition that no transaction across partitions has reached. */
     public static final TurnNumber NONE = TurnNumber.getDefaultInstance();
 
+    /**
+     * A turn without a log entry ends less than this long after its first lock in each partition, by the time of the log. A partition
+     * whose locks a later coordinator releases raises its time accordingly, so no key that the turn has found expired reappears.
+     */
+    public static final long UNLOGGED_MILLIS = 20;
+
     private Turns() {}
 
     public static TurnNumber max(TurnNumber one, TurnNumber other) {

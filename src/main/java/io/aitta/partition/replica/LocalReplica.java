@@ -92,6 +92,9 @@ public final class LocalReplica implements SnapshotSource {
      */
     volatile boolean readsWaitAtLock;
 
+    /** Whether writes or blocked clients may be waiting for the release of locks. Used only by the replica's actor. */
+    boolean writesWaitAtLock;
+
     private volatile History history = new History();
     private volatile @Nullable IndexFollower indexer;
     private volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
@@ -185,6 +188,11 @@ public final class LocalReplica implements SnapshotSource {
                     retry,
                     read::reject));
         }
+    }
+
+    /** See {@link ClusterFacts#confirmsReads}. */
+    boolean confirmsReads() {
+        return cluster.get().confirmsReads();
     }
 
     public ReadConfirmer confirmer() {

@@ -81,7 +81,8 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
                 resources.removals(),
                 coldWrites,
                 message -> publications.subscribersOf(local.id().table(), message),
-                local::eventOptions);
+                local::eventOptions,
+                more -> resources.replicas().pinned().rejection(local.id(), more));
         return new ProposerContext(local, limits, metrics().transactions(), coldWrites, settings, inbox);
     }
 

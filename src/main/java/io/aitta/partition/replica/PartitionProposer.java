@@ -123,6 +123,7 @@ class PartitionProposer implements Proposer {
     public Optional<Proposal> propose(ReplicaLog.Batch batch, Status status) {
         var proposal = local.callStore(() -> evaluate(batch.writes(), batch.mostOperations(), status));
         watchAskedLanes();
+        local.writesWaitAtLock = !lanesAtLock.isEmpty() || !polls.isEmpty();
         return Optional.of(proposal);
     }
 

@@ -6,12 +6,16 @@ import com.google.common.collect.Table;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Pins;
 import io.aitta.proto.record.v1.Pin;
 import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -20,8 +24,8 @@ import java.util.function.Supplier;
  * The states that this node's replicas keep for snapshots of their tables: see {@link io.aitta.kv.Pins}. A state is kept until
  * its pin is closed, its lifetime is over, a renewal is overdue, or its replica stops. At a limit, a new pin is declined, and no other is evicted.
  *
- * <p>The primary's decision counts, because the node that takes a snapshot asks it. A secondary allows twice as many pins, so
- * that it still has those of its primary if it closes others later. Thread-safe.
+ * <p>The primary applies the limits before it logs a pin ({@link #rejection}). A replica keeps up to twice as many, because it may
+ * close others later than the primary did, and the primary does not count its uncommitted entries. Thread-safe.
  */
 public final class PinnedStates {
     /** A partition is in every snapshot of its whole table, so this limits those too. */
@@ -92,25 +96,50 @@ public final class PinnedStates {
     /**
      * Applies an entry to a replica's store, and follows its pins. Only the replica's thread calls it.
      *
-     * @param open pins the replica's current state
+     * @param open pins the replica's current state, which all pins of the entry share
      * @param ageMillis how long ago the entry was written. A replica that replays or catches up meets pins whose time is over
      */
     void apply(
             PartitionId partition,
             Runnable applyEntry,
             List<Pin> pins,
-            boolean isPrimary,
             Supplier<PinnedState> open,
             long ageMillis,
             long nowNanos) {
         long loggedNanos = nowNanos - TimeUnit.MILLISECONDS.toNanos(Math.max(0, ageMillis - CLOCK_ERROR_MILLIS));
         setPending(partition, true);
+        var opened = new ArrayList<PinnedState>(1);
+        Supplier<PinnedState> shared = () -> {
+            if (opened.isEmpty()) {
+                opened.add(open.get());
+            }
+            return opened.getFirst().retain();
+        };
         try {
             applyEntry.run();
-            pins.forEach(pin -> follow(partition, pin, isPrimary, open, loggedNanos, nowNanos));
+            pins.forEach(pin -> follow(partition, pin, shared, loggedNanos, nowNanos));
         } finally {
+            opened.forEach(PinnedState::close);
             setPending(partition, false);
         }
+    }
+
+    /** Why a primary must log no pin that would add so many states to those of its partition; empty if it may. */
+    synchronized Optional<String> rejection(PartitionId partition, int more) {
+        return kept.row(partition).size() + more <= perPartition && size + more <= perNode
+                ? Optional.empty()
+                : Optional.of(atLimit("the primary of " + partition));
+    }
+
+    /** The message of TOO_MANY_SNAPSHOTS. */
+    public static String atLimit(String replica) {
+        return String.format(
+                Locale.ROOT,
+                "%s keeps no further snapshot: a partition may have %,d, and a node %,d. Close snapshots"
+                        + " after their use, or give them shorter lifetimes",
+                replica,
+                PER_PARTITION,
+                PER_NODE);
     }
 
     private synchronized void setPending(PartitionId partition, boolean isPending) {
@@ -121,20 +150,14 @@ public final class PinnedStates {
         }
     }
 
-    private void follow(
-            PartitionId partition,
-            Pin pin,
-            boolean isPrimary,
-            Supplier<PinnedState> open,
-            long loggedNanos,
-            long nowNanos) {
+    private void follow(PartitionId partition, Pin pin, Supplier<PinnedState> open, long loggedNanos, long nowNanos) {
         // A copy, because the name is a view of the whole entry.
         var name = ByteString.copyFrom(pin.getName().asReadOnlyByteBuffer());
         long timeoutNanos = loggedNanos + TimeUnit.MILLISECONDS.toNanos(pin.getTimeoutMillis());
-        if (pin.getLifetimeMillis() != 0) {
+        if (Pins.opens(pin)) {
             long endNanos = loggedNanos + TimeUnit.MILLISECONDS.toNanos(pin.getLifetimeMillis());
             long untilNanos = pin.getTimeoutMillis() == 0 ? endNanos : timeoutNanos;
-            if (untilNanos - nowNanos > 0 && admits(partition, name, isPrimary ? 1 : 2, nowNanos)) {
+            if (untilNanos - nowNanos > 0 && admits(partition, name, nowNanos)) {
                 Pin copy = pin.toBuilder().setName(name).build();
                 // Outside the lock, because it may wait for the disk.
                 add(partition, name, new Kept(copy, open.get(), endNanos, endNanos).until(untilNanos));
@@ -152,10 +175,10 @@ public final class PinnedStates {
         kept.row(partition).computeIfPresent(name, (_, pin) -> pin.until(untilNanos));
     }
 
-    private synchronized boolean admits(PartitionId partition, ByteString name, int factor, long nowNanos) {
+    private synchronized boolean admits(PartitionId partition, ByteString name, long nowNanos) {
         if (kept.contains(partition, name)) {
             return false;
-        } else if (kept.row(partition).size() < factor * perPartition && size < factor * perNode) {
+        } else if (kept.row(partition).size() < 2 * perPartition && size < 2 * perNode) {
             return true;
         }
         declined.put(partition, name, nowNanos + DECLINED_NANOS);

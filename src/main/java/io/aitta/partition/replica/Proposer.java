@@ -50,7 +50,7 @@ interface Proposer {
      * A log entry and the writes in it.
      *
      * @param entry the serialized effects; null if no entry is needed, because the batch had only polls for blocked
-     *     clients, and none of them has a result yet
+     *     clients, and none of them has a result yet, or because a coordinator has already responded to its reads
      * @param rest the writes that were not evaluated, because they did not fit into the entry
      * @param expiredKeys the number of expired keys that the entry removes
      * @param timed see {@link Evaluator.Result#timed}

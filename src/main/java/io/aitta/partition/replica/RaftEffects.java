@@ -163,14 +163,7 @@ final class RaftEffects {
             } else {
                 Runnable apply = () -> local.store().apply(index, term, decoded);
                 long ageMillis = local.nowMillis() - effects.getTimestampMillis();
-                pinned.apply(
-                        id,
-                        apply,
-                        effects.getPinsList(),
-                        local.isPrimary(),
-                        local.store()::pin,
-                        ageMillis,
-                        local.nowNanos());
+                pinned.apply(id, apply, effects.getPinsList(), local.store()::pin, ageMillis, local.nowNanos());
             }
             proposer.applied(entry.term());
             counters.bytesApplied().add(data.batch().length);

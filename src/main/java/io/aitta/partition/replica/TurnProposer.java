@@ -40,6 +40,17 @@ final class TurnProposer implements Proposer {
     /** An idle coordinator deletes its acknowledged write sets after this long. */
     private static final Duration CLEAN_UP = Duration.ofSeconds(1);
 
+    /** Meanwhile, the turn keeps its locks. */
+    private static final Duration CONFIRMATION_TIMEOUT = Duration.ofMillis(500);
+
+    /** The state of the question to a majority that can replace the commit of a turn. */
+    private enum Confirmation {
+        NOT_ASKED,
+        ASKED,
+        GIVEN,
+        FAILED
+    }
+
     private enum Timer {
         TICK,
         CLEAN_UP
@@ -68,6 +79,8 @@ final class TurnProposer implements Proposer {
      * connections is kept.
      */
     private final Set<Connection> setAside = new LinkedHashSet<>();
+
+    private Confirmation confirmation = Confirmation.NOT_ASKED;
 
     private List<PartitionInfo> partitions = List.of();
     private SlotMap slotMap = new SlotMap(Map.of());
@@ -109,18 +122,58 @@ final class TurnProposer implements Proposer {
             current.begin(requests, local.nowMicros(), context.limits.batchBytes(), batch.mostOperations());
             proceed(current);
         }
-        if (!current.isEvaluated()) {
+        if (!isDecided(current)) {
             held = batch;
             return Optional.empty();
         }
-        var proposal = context.proposalOf(batch.writes(), local.callStore(current::finish));
+        boolean isConfirmed = confirmation == Confirmation.GIVEN;
+        confirmation = Confirmation.NOT_ASKED;
+        return Optional.of(
+                isConfirmed
+                        ? respondWithoutEntry(batch, current)
+                        : proposalOf(batch, local.callStore(current::finish)));
+    }
+
+    private Proposal proposalOf(Batch batch, Evaluator.Result result) {
+        var proposal = context.proposalOf(batch.writes(), result);
         proposal.writes().forEach(evaluated -> noteSetAside(evaluated.write(), evaluated.outcomes()));
-        return Optional.of(proposal);
+        return proposal;
+    }
+
+    private Proposal respondWithoutEntry(Batch batch, Coordinator current) {
+        var turn = current.finishConfirmed();
+        var proposal = proposalOf(batch, turn.result());
+        proposal.writes().forEach(write -> write.respond(local.appliedIndex(), null, List.of()));
+        onCommitted(turn.summary());
+        proceed(current);
+        return new Proposal(null, List.of(), proposal.rest(), 0);
+    }
+
+    /** Whether the turn is evaluated, and waits for no confirmation. */
+    private boolean isDecided(Coordinator current) {
+        return current.isEvaluated() && confirmation != Confirmation.ASKED;
+    }
+
+    /** Has a majority confirm this primary, as for a strong read. If that fails, the turn is committed instead. */
+    private void askForConfirmation(Coordinator current) {
+        var primary = local.reads().permissions().confirmable();
+        if (primary == null || !local.confirmsReads()) {
+            confirmation = Confirmation.FAILED;
+            return;
+        }
+        confirmation = Confirmation.ASKED;
+        Runnable given = () -> resume(current, () -> confirmation = Confirmation.GIVEN);
+        Runnable failed = () -> resume(current, () -> confirmation = Confirmation.FAILED);
+        long deadlineNanos = local.nowNanos() + CONFIRMATION_TIMEOUT.toNanos();
+        local.confirmer()
+                .confirm(new ReadConfirmer.Read(
+                        local, primary, null, deadlineNanos, 0, true, given, failed, _ -> failed.run()));
     }
 
     @Override
     public void onDeclined() {
         if (coordinator != null && coordinator.isEvaluated()) {
+            confirmation = Confirmation.NOT_ASKED;
             coordinator.abort();
             proceed(coordinator);
         }
@@ -187,7 +240,10 @@ final class TurnProposer implements Proposer {
         local.cost().coordinated(System.nanoTime() - beginNanos);
         messages.forEach(message ->
                 transport.send(message).thenAccept(response -> resume(current, () -> current.onResponse(response))));
-        if (current.isEvaluated()) {
+        if (confirmation == Confirmation.NOT_ASKED && current.mayBeConfirmed()) {
+            askForConfirmation(current);
+        }
+        if (isDecided(current)) {
             proposeAgain();
         }
         if (current.takeRecovery()) {
@@ -268,6 +324,7 @@ final class TurnProposer implements Proposer {
             coordinator.close();
             coordinator = null;
         }
+        confirmation = Confirmation.NOT_ASKED;
         setAside.clear();
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.Operations;
 import io.aitta.kv.coordinator.RowSource;
 import io.aitta.kv.coordinator.TurnMessage;
 import io.aitta.kv.rows.RowReader;
@@ -10,7 +11,6 @@ import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.Operation;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -37,10 +37,7 @@ record TurnTransport(
                             : new TurnMessage.Failed(read, ((Rejection) reply).message()));
         }
         var lockRequest = (TurnMessage.SendLockRequest) message;
-        byte[] operation = Operation.newBuilder()
-                .setLock(lockRequest.lockRequest())
-                .build()
-                .toByteArray();
+        byte[] operation = Operations.lock(lockRequest.lockRequest(), lockRequest.mayWait());
         return access.send(partition, operation, deadlineNanos).thenApply(reply -> responseTo(lockRequest, reply));
     }
 

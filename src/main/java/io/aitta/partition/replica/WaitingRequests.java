@@ -8,6 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
+import io.aitta.kv.coordinator.Coordinator;
 import io.aitta.partition.replica.Replica.Read;
 import io.aitta.partition.replica.Replica.Request;
 import io.aitta.partition.replica.Replica.Write;
@@ -392,9 +393,28 @@ final class WaitingRequests implements ReplicaLog.Source {
         }
         // A batch that has only polls takes no entry, so the log is free for the next one.
         boolean mayPropose = true;
-        while (mayPropose && !writes.isEmpty()) {
+        while (mayPropose && !writes.isEmpty() && !holdsReleaseBack()) {
             mayPropose = proposeUnlessDelayed(status);
         }
+    }
+
+    /** Lets a lone release of locks wait for a write with which it can share an entry, as long as no client is known to wait for it. */
+    private boolean holdsReleaseBack() {
+        var write = writes.single();
+        if (write == null || !Operations.mayWait(write.operations().getFirst()) || isReleaseAwaited()) {
+            return false;
+        }
+        long leftNanos = write.sinceNanos() + Coordinator.STEADY_NANOS - local.nowNanos();
+        if (leftNanos > 0 && !timers.isScheduled(Timer.NEXT_BATCH)) {
+            timers.schedule(Timer.NEXT_BATCH, Duration.ofNanos(leftNanos), () -> {});
+        }
+        return leftNanos > 0;
+    }
+
+    private boolean isReleaseAwaited() {
+        return !reads.isEmpty()
+                || local.writesWaitAtLock
+                || !local.progress().listeners().isEmpty();
     }
 
     /** Queues a write for the reads that wait for a log entry, unless an entry is coming anyway. */

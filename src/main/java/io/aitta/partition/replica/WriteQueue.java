@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A FIFO queue of writes waiting for a replica, bounded by operation count and by bytes. Used by one actor.
@@ -35,6 +36,12 @@ final class WriteQueue {
     /** Whether enough operations wait to fill a batch. */
     boolean hasFullBatch() {
         return count >= limits.batchOperations() || bytes >= limits.batchBytes();
+    }
+
+    /** The first write, if it is the only operation that waits; otherwise null. */
+    @Nullable
+    Write single() {
+        return count == 1 ? writes.peekFirst() : null;
     }
 
     /** The number of queued operations. */

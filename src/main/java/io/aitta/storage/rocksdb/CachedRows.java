@@ -9,9 +9,11 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.RowCache.CleanRow;
 import io.aitta.storage.rocksdb.RowCache.Key;
 import io.aitta.storage.rocksdb.RowKeys.Range;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
@@ -53,6 +55,9 @@ class CachedRows {
     /** The cache epoch while clean rows are not used: during a write-through, or if the cache is disabled. */
     private static final long BYPASS = -1;
 
+    /** Each deferred snapshot makes a write-back look at all dirty rows once more. */
+    private static final int MAX_DEFERRED = 16;
+
     /**
      * An immutable view of the replica's cached state. A reader keeps one for the duration of its read.
      *
@@ -70,6 +75,9 @@ class CachedRows {
 
     /** Held while the replica's rows in RocksDB change. */
     private final ReentrantLock writing = new ReentrantLock();
+
+    /** In the order of the log, and guarded by {@link #writing}. Invariant: all are states of the rows that are written back next. */
+    private final Queue<DeferredSnapshot> deferred = new ArrayDeque<>(0);
 
     /**
      * Replaced under this object's monitor, which is never held while RocksDB is called.
@@ -216,7 +224,19 @@ class CachedRows {
         if (frozen.isEmpty()) {
             return;
         }
-        store(frozen);
+        int stored = 0;
+        for (; !deferred.isEmpty(); deferred.remove()) {
+            var rows = deferred.element().unwritten();
+            if (rows != null) {
+                store(rows.storedUpTo(stored));
+                stored = rows.sequence();
+                deferred.element().open(() -> snapshotOfStored(rows.applyState(), () -> true));
+            }
+        }
+        if (stored < frozen.sequence()) {
+            store(frozen.storedUpTo(stored));
+        }
+
         // Update only the rows that are cached as clean already, because they were read. So the writes of a secondary
         // or of a bulk load evict nothing. Unlike computeIfPresent, compute waits for a reader that is adding the row.
         long epoch = state.epoch;
@@ -300,12 +320,49 @@ class CachedRows {
             writeFrozen();
             var stored = freeze();
             writeFrozen();
-            var options = new ReadOptions().setSnapshot(engine.db().getSnapshot());
-            return new PinnedRows(
-                    engine, stored, options, () -> new RocksRows(engine, options, stored.getDataId()), isIntact);
+            return snapshotOfStored(stored, isIntact);
         } finally {
             writing.unlock();
         }
+    }
+
+    /**
+     * Like {@link #openLastingSnapshot}, but writes nothing yet. The next write-back stops at this state, and takes the snapshot then.
+     * Called inside the guard.
+     */
+    final DeferredSnapshot openDeferred() throws RocksDBException {
+        writing.lock();
+        try {
+            deferred.removeIf(earlier -> earlier.unwritten() == null);
+            if (deferred.size() == MAX_DEFERRED) {
+                writeBack();
+            }
+            writeFrozen();
+            var rows = state.active;
+            var snapshot = new DeferredSnapshot(rows);
+            if (rows.isEmpty()) {
+                snapshot.open(() -> snapshotOfStored(rows.applyState(), () -> true));
+            } else {
+                deferred.add(snapshot);
+            }
+            return snapshot;
+        } finally {
+            writing.unlock();
+        }
+    }
+
+    /** Called inside the guard. */
+    final PinnedRows rowsOf(DeferredSnapshot snapshot) throws RocksDBException {
+        if (snapshot.unwritten() != null) {
+            writeBack();
+        }
+        return snapshot.rows();
+    }
+
+    private PinnedRows snapshotOfStored(ApplyStateRecord stored, BooleanSupplier isIntact) {
+        var options = new ReadOptions().setSnapshot(engine.db().getSnapshot());
+        return new PinnedRows(
+                engine, stored, options, () -> new RocksRows(engine, options, stored.getDataId()), isIntact);
     }
 
     /** Waits for a write-through in progress, and returns whether the state is still the given one. */

@@ -21,8 +21,9 @@ import org.rocksdb.WriteBatch;
  *
  * @param sequence the number of entries; later versions in {@code rows} are ignored
  * @param bytes the heap that the rows take. Overwritten rows count too, as in a memtable
+ * @param storedSequence the number of entries whose rows RocksDB is known to have
  */
-record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, long bytes) {
+record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, long bytes, int storedSequence) {
     /** What an entry counts without its rows, in bytes. Even then it has an apply state that must be written back. */
     private static final int ENTRY_OVERHEAD = 80;
 
@@ -31,7 +32,7 @@ record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, lo
 
     /** An empty set of dirty rows, for a replica whose current apply state is in RocksDB or is being written back. */
     static DirtyRows none(ApplyStateRecord applyState) {
-        return new DirtyRows(NO_ROWS, 0, applyState, 0);
+        return new DirtyRows(NO_ROWS, 0, applyState, 0, 0);
     }
 
     /** The most that an entry adds to {@link #bytes}. */
@@ -52,11 +53,16 @@ record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, lo
     DirtyRows plus(RowBatch entry, ApplyStateRecord next) {
         var all = isEmpty() ? new RowVersions() : rows;
         long addedBytes = ENTRY_OVERHEAD + all.add(entry, sequence + 1);
-        return new DirtyRows(all, sequence + 1, next, bytes + addedBytes);
+        return new DirtyRows(all, sequence + 1, next, bytes + addedBytes, 0);
     }
 
     DirtyRows with(ApplyStateRecord next) {
-        return new DirtyRows(rows, sequence, next, bytes);
+        return new DirtyRows(rows, sequence, next, bytes, storedSequence);
+    }
+
+    /** These rows, once those of so many entries are in RocksDB. Only {@link #addTo} leaves them out. */
+    DirtyRows storedUpTo(int entries) {
+        return new DirtyRows(rows, sequence, applyState, bytes, entries);
     }
 
     /** The dirty row with this key; {@link RowBatch#TOMBSTONE} if it was deleted, and null if it is not dirty. */
@@ -105,7 +111,7 @@ record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, lo
     void addTo(WriteBatch batch, Engine engine) throws RocksDBException {
         for (var row : rows.allInOrder()) {
             byte[] content = row.contentAt(sequence);
-            if (content == null) {
+            if (content == null || storedSequence > 0 && content == row.contentAt(storedSequence)) {
                 continue;
             }
             byte[] key = RowKeys.row(applyState.getDataId(), row.key);

@@ -127,7 +127,7 @@ public interface ReplicaStore {
 
     /**
      * Keeps the replica's current state, also through a split, an installed snapshot or a drop. Must be closed. It copies
-     * nothing and keeps no file, but compactions keep the rows that it sees. Opening it writes the cached rows back, as for a
+     * nothing and keeps no file, but compactions keep the rows that it sees. Its first read writes the cached rows back, as for a
      * {@link #view}.
      */
     PinnedState pin();

@@ -349,7 +349,7 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public PinnedState pin() {
-        return withReadLock("pin its state", () -> new RocksPin(this, store, cached.openLastingSnapshot(() -> true)));
+        return withReadLock("pin its state", () -> new RocksPin(this, store, engine, cached));
     }
 
     /** Writes the dirty rows back, and reads only RocksDB. So a view that stays open for long keeps no rows in the heap. */

@@ -72,7 +72,7 @@ class SnapshotServiceTest {
 
         assertHasEarlierState(snapshot);
         close(snapshot);
-        assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> get(snapshot, "k100"));
+        awaitGone(snapshot);
         assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> scan(snapshot, ScanRequest.newBuilder()));
         close(snapshot);
     }
@@ -214,7 +214,7 @@ class SnapshotServiceTest {
                                 .closeSnapshot(closing.setSnapshot(snapshot).build()))
                         .toList())
                 .get();
-        assertThat(limitFindings()).isEmpty();
+        Await.until("the snapshots are closed", LIMIT, () -> limitFindings().isEmpty());
     }
 
     private List<String> limitFindings() {
@@ -233,7 +233,7 @@ class SnapshotServiceTest {
         var other = take(withId("second")).getSnapshot();
 
         close(retried);
-        assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> get(lost, "k100"));
+        awaitGone(lost);
         assertThat(get(other, "k100").getFound()).isTrue();
 
         stubs.kv()
@@ -298,6 +298,15 @@ class SnapshotServiceTest {
             request.setCursor(page.getCursor());
         } while (!request.getCursor().isEmpty());
         return entries;
+    }
+
+    private void awaitGone(ByteString snapshot) {
+        Await.until(
+                "the snapshot is gone",
+                LIMIT,
+                () -> before.keySet().stream()
+                        .allMatch(key ->
+                                PlainStubs.reasonOf(() -> get(snapshot, key)).equals("SNAPSHOT_EXPIRED")));
     }
 
     private static void assertRejected(ErrorReason reason, Runnable call) {

@@ -18,15 +18,26 @@ class PinnedStatesTest {
 
     private final PinnedStates states = new PinnedStates(2, 3);
     private final Set<FakePinnedState> open = new HashSet<>();
-    private boolean isPrimary = true;
+
     private long index;
     private long ageMillis;
     private long nowNanos;
 
     @Test
-    void atALimitANewPinIsDeclinedAndNoOtherIsEvicted() {
-        List.of("a", "b", "c").forEach(name -> pin(FIRST, name, 100));
+    void aPrimaryRejectsAPinBeyondTheLimitOfItsPartitionOrNode() {
+        pin(FIRST, "a", 100);
+        assertThat(states.rejection(FIRST, 1)).isEmpty();
+        assertThat(states.rejection(FIRST, 2)).isPresent();
+
         List.of("d", "e").forEach(name -> pin(SECOND, name, 100));
+        assertThat(states.rejection(FIRST, 1)).isPresent();
+        assertThat(states.rejection(FIRST, 0)).isEmpty();
+    }
+
+    @Test
+    void atTwiceALimitANewPinIsDeclinedAndNoOtherIsEvicted() {
+        List.of("a", "a2", "b", "b2", "c").forEach(name -> pin(FIRST, name, 100));
+        List.of("d", "d2", "e").forEach(name -> pin(SECOND, name, 100));
 
         assertThat(find(FIRST, "a")).isEqualTo(Found.Pinned.class);
         assertThat(find(FIRST, "c")).isEqualTo(Found.Declined.class);
@@ -37,14 +48,21 @@ class PinnedStatesTest {
         pin(SECOND, "f", 100);
         assertThat(find(FIRST, "a")).isEqualTo(Found.Missing.class);
         assertThat(find(SECOND, "f")).isEqualTo(Found.Pinned.class);
-        assertThat(open).hasSize(states.size()).hasSize(3);
+        assertThat(open).hasSize(states.size()).hasSize(6);
     }
 
     @Test
-    void aSecondaryKeepsMorePinsThanAPrimary() {
-        isPrimary = false;
-        List.of("a", "b", "c", "d", "e").forEach(name -> pin(FIRST, name, 100));
-        assertThat(open).hasSize(4);
+    void thePinsOfAnEntryShareOneStateUntilTheLastIsClosed() {
+        var pins = List.of(
+                named("a").setLifetimeMillis(100).build(),
+                named("b").setLifetimeMillis(100).build());
+        states.apply(FIRST, () -> index++, pins, () -> new FakePinnedState(open, index), 0, nowNanos);
+
+        pin(FIRST, "a", 0);
+        assertThat(find(FIRST, "b")).isEqualTo(Found.Pinned.class);
+        assertThat(open).hasSize(1);
+        pin(FIRST, "b", 0);
+        assertThat(open).isEmpty();
     }
 
     @Test
@@ -80,7 +98,7 @@ class PinnedStatesTest {
     @Test
     void aPinIsNotMissingWhileItsEntryIsApplied() {
         Runnable apply = () -> assertThat(find(FIRST, "a")).isEqualTo(Found.Pending.class);
-        states.apply(FIRST, apply, List.of(), true, () -> new FakePinnedState(open, index), 0, nowNanos);
+        states.apply(FIRST, apply, List.of(), () -> new FakePinnedState(open, index), 0, nowNanos);
         assertThat(find(FIRST, "a")).isEqualTo(Found.Missing.class);
     }
 
@@ -114,7 +132,6 @@ class PinnedStatesTest {
 
     @Test
     void aPrefixClosesThePinsOfAllAttemptsOfOneRequest() {
-        isPrimary = false;
         List.of("a1", "a2", "b1").forEach(name -> pin(FIRST, name, 100));
         log(FIRST, named("a").setClosedPrefix(ByteString.copyFromUtf8("a")));
 
@@ -140,7 +157,6 @@ class PinnedStatesTest {
                 partition,
                 () -> index++,
                 List.of(pin.build()),
-                isPrimary,
                 () -> new FakePinnedState(open, index),
                 ageMillis,
                 nowNanos);

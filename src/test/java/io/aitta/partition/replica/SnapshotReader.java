@@ -15,6 +15,7 @@ import io.aitta.kv.KeySlots;
 import io.aitta.kv.Pins;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.GetReply;
 import io.aitta.partition.replica.requests.PinnedReply;
@@ -28,6 +29,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Pin;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -71,6 +73,7 @@ final class SnapshotReader implements ShellRanges.Client {
     private final ShellRanges scenario;
     private final ShellWorld world;
     private final List<Snapshot> open = new ArrayList<>();
+    private final List<Pin> pendingCloses = new ArrayList<>();
     private int taken;
     private int successes;
 
@@ -115,21 +118,36 @@ final class SnapshotReader implements ShellRanges.Client {
         var process = node.process().orElseThrow();
         byte[] pin = Pins.take(
                 Pin.newBuilder().setName(copyFromUtf8(name + ++taken)).setLifetimeMillis(LIFETIME_MILLIS),
-                snapshot.slots);
+                snapshot.slots,
+                snapshot.slots.equals(SlotRange.ALL) ? takeCloses() : List.of());
         var write = Write.toKeys(node.ownerOf(ROOT), snapshot.slots, pin).from(name.hashCode());
         return process.router
                 .writeAll(List.of(write), Acknowledgement.QUORUM, process.deadline(DEADLINE))
                 .thenCompose(done -> confirm(process, done.getFirst(), snapshot));
     }
 
+    private List<Pin> takeCloses() {
+        var all = List.copyOf(pendingCloses);
+        pendingCloses.clear();
+        return all;
+    }
+
     private CompletionStage<Boolean> confirm(ShellProcess process, Response response, Snapshot snapshot) {
         var outcome = ShellBank.outcomeIn(response.reply());
         snapshot.name = outcome.getPinned();
-        var indexes = new TreeMap<Integer, Long>();
+        var indexes = new LinkedHashMap<Integer, Long>();
         if (response.partition().isCoordinator()) {
             outcome.getLockedAtList().forEach(locked -> indexes.put(locked.getPartition(), locked.getIndex()));
         } else {
             indexes.put(response.partition().partition(), response.reply().index());
+        }
+        if (outcome.hasParts()) {
+            var slots = outcome.getParts().getSlotsList().iterator();
+            indexes.forEach((partition, index) -> snapshot.parts.add(new Part(
+                    response.partition().sibling(partition),
+                    new PinnedReply.Values(
+                            List.of(), index, outcome.getParts().getTimeMillis(), SlotRanges.decode(slots.next())))));
+            return CompletableFuture.completedFuture(true);
         }
         CompletionStage<Boolean> all = CompletableFuture.completedFuture(outcome.hasPinned());
         for (var entry : indexes.entrySet()) {
@@ -146,6 +164,11 @@ final class SnapshotReader implements ShellRanges.Client {
 
     private void close(Snapshot snapshot, Runnable then) {
         open.remove(snapshot);
+        if (world.chance(0.5)) {
+            pendingCloses.add(Pins.closing(snapshot.name));
+            then.run();
+            return;
+        }
         var writes = snapshot.parts.stream()
                 .map(part -> Write.toPartition(part.partition, Pins.close(snapshot.name)))
                 .toList();

@@ -136,6 +136,40 @@ class RowCacheTest {
     }
 
     @Test
+    void aPinWritesNothingUntilItIsReadAndKeepsItsStateThroughAWriteBackThatFailsAtFirst() {
+        var replica = open(NEVER);
+        long before = rowsWritten();
+        var pins = new ArrayList<ReplicaStore.PinnedState>();
+        apply(replica, set("same", "old"), set("k", "0"));
+        replica.pin().close();
+        for (String value : new String[] {"1", null, "3", "4"}) {
+            pins.add(replica.pin());
+            apply(replica, value == null ? Commands.write("del", "k") : set("k", value));
+        }
+        assertThat(rowsWritten()).isEqualTo(before);
+
+        isDiskFull = true;
+        assertThatThrownBy(() -> readAt(pins.getFirst(), "k")).isInstanceOf(StoreException.class);
+        isDiskFull = false;
+        assertThat(pins).map(pin -> readAt(pin, "k")).containsExactly("0", "1", "", "3");
+        assertThat(pins).map(pin -> readAt(pin, "same")).containsOnly("old");
+        assertThat(rowsWritten() - before)
+                .as("five states of k with their apply states, and one row")
+                .isEqualTo(11);
+        assertThat(statistics().dirtyBytes()).isZero();
+        assertThat(read(replica, "k")).isEqualTo("4");
+        pins.forEach(ReplicaStore.PinnedState::close);
+    }
+
+    private static String readAt(ReplicaStore.PinnedState pin, String key) {
+        return pin.get(Writes.gets(key), DataCommands.TABLE, 1)
+                .getFirst()
+                .getValue()
+                .getValue()
+                .toStringUtf8();
+    }
+
+    @Test
     void onlyRowsThatAreReadAgainAndAgainAreCached() {
         var replica = open(NEVER);
         IntStream.range(0, 2_000).forEach(i -> read(replica, "twice" + i / 2));

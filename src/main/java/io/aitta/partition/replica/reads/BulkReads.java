@@ -48,7 +48,6 @@ import io.aitta.storage.rocksdb.ReplicaStore.PinnedState;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -324,15 +323,7 @@ public final class BulkReads implements BulkReader {
                 }
             }
             case PinnedStates.Found.Declined() ->
-                new Rejection(
-                        ErrorReason.TOO_MANY_SNAPSHOTS,
-                        String.format(
-                                Locale.ROOT,
-                                "%s keeps no further snapshot: a partition may have %,d, and a node %,d. Close snapshots"
-                                        + " after their use, or give them shorter lifetimes",
-                                where,
-                                PinnedStates.PER_PARTITION,
-                                PinnedStates.PER_NODE));
+                new Rejection(ErrorReason.TOO_MANY_SNAPSHOTS, PinnedStates.atLimit(where));
             case PinnedStates.Found.Missing()
             when hasApplied ->
                 new Rejection(

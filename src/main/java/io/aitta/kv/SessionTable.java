@@ -249,6 +249,11 @@ public final class SessionTable {
         return updates;
     }
 
+    /** Whether changes wait for the next log entry. */
+    public boolean hasUpdates() {
+        return !changed.isEmpty() || !deletions.isEmpty();
+    }
+
     /** Reports that the store has applied one of the {@link #takeUpdates updates}. */
     public void stored(SessionUpdate update) {
         cache.stored(update);
@@ -277,8 +282,7 @@ public final class SessionTable {
     }
 
     private void checkUpdatesWereTaken() {
-        Invariant.check(
-                changed.isEmpty() && deletions.isEmpty(), "sessions are unloaded before their changes are in the log");
+        Invariant.check(!hasUpdates(), "sessions are unloaded before their changes are in the log");
     }
 
     public void close() {

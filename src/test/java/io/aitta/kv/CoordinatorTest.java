@@ -61,6 +61,21 @@ class CoordinatorTest {
         assertThat(mayBeConfirmed(false, 0)).isFalse();
     }
 
+    @Test
+    void aRetriedBatchHasUsedItsSessionAndSoNeedsAnEntry() {
+        var table = new MemoryTable(2);
+        var stamp = SessionStamp.newBuilder()
+                .setClientId(ByteString.copyFromUtf8("lane"))
+                .setSequence(1)
+                .build();
+        var batch = new Request(stamp, List.of(Commands.write("del", table.keyIn(0, "a"), table.keyIn(1, "b"))));
+        table.turn(batch);
+
+        table.evaluate(MemoryTable.NOW_MILLIS + 1, batch);
+
+        assertThat(table.coordinator.mayBeConfirmed()).isFalse();
+    }
+
     private static boolean mayBeConfirmed(boolean onlyReads, long aheadMillis) {
         var table = new MemoryTable(2);
         var command = Commands.command(onlyReads ? "exists" : "del", table.keyIn(0, "a"), table.keyIn(1, "b"));

@@ -252,6 +252,7 @@ final class Turn {
     boolean needsNoEntry() {
         return batch.onlyReads()
                 && entry.isWithoutEffect()
+                && !sessions.hasUpdates()
                 && rows.wereLockedAfter(clock.millis() - Turns.UNLOGGED_MILLIS);
     }
 

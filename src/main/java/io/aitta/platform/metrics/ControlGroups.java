@@ -2,17 +2,14 @@ package io.aitta.platform.metrics;
 
 import static io.aitta.platform.metrics.ProcessResources.read;
 
-import io.aitta.common.HeapShare;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * The limits that Linux control groups of version 2 or 1 set for this process, as in a container or a systemd unit. The
- * JVM's own view does not suffice. It rounds a CPU quota up to whole cores. Older JVMs also ignore a parent group's
- * limits (JDK-8322420), and find no limits at all on kernels from 6.12 whose {@code /proc/cgroups} omits a controller
- * (JDK-8346874).
+ * The CPU quota that Linux control groups of version 2 or 1 set for this process, as in a container or a systemd unit. The
+ * JVM's own view does not suffice, because it rounds a quota up to whole cores.
  *
  * @param root the root of the file system; tests use a directory
  */
@@ -20,30 +17,6 @@ public record ControlGroups(Path root) {
     static final ControlGroups OWN = new ControlGroups(Path.of("/"));
 
     private static final Pattern QUOTA = Pattern.compile("([1-9]\\d*) ([1-9]\\d*)");
-
-    /**
-     * For the launcher, which calls this with {@code -XX:MaxRAMPercentage=100}. If the JVM has missed the memory limit,
-     * prints the option that sets it. A JVM that finds the limit itself gets no option.
-     */
-    public static void main(String[] args) {
-        long limitBytes = OWN.memoryBytes();
-        if (HeapShare.heapBytes() > limitBytes) {
-            System.out.println("-XX:MaxRAM=" + limitBytes);
-        }
-    }
-
-    /** The memory limit. Without one, a number that exceeds the memory of any machine. */
-    long memoryBytes() {
-        long bytes = Long.MAX_VALUE;
-        for (Path group : groupsOf("memory")) {
-            // A group has one of these files at most. Without a limit, the first one has "max".
-            String limit = (read(group.resolve("memory.max")) + read(group.resolve("memory.limit_in_bytes"))).strip();
-            if (!limit.isEmpty() && !limit.equals("max")) {
-                bytes = Math.min(bytes, Long.parseLong(limit));
-            }
-        }
-        return bytes;
-    }
 
     /** The CPU quota in cores, or {@code available} if that is less. */
     double cores(double available) {

@@ -49,7 +49,7 @@ public final class ProcessResources {
     /** The memory limit of the container, or else the machine's memory; 0 if it is unknown. */
     public static long memoryLimitBytes() {
         return ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
-                ? Math.min(system.getTotalMemorySize(), ControlGroups.OWN.memoryBytes())
+                ? system.getTotalMemorySize()
                 : 0;
     }
 

@@ -32,31 +32,18 @@ class ControlGroupsTest {
         assertThat(new ControlGroups(root).cores(4)).isEqualTo(cores);
     }
 
-    @ParameterizedTest
-    @CsvSource({
-        "0::/,                                   memory.max",
-        "0::/kubepods/pod/container,             memory.max",
-        "0::/system.slice/aitta@n1.service,      system.slice/aitta@n1.service/memory.max",
-        "'4:memory:/docker/id\n0::/docker/id',   memory/memory.limit_in_bytes"
-    })
-    void theMemoryLimitOfAContainerOrUnitIsFound(String groups, String file) throws IOException {
-        write("proc/self/cgroup", groups);
-        write("sys/fs/cgroup/" + file, "2147483648");
-        assertThat(new ControlGroups(root).memoryBytes()).isEqualTo(2L << 30);
-    }
-
     @Test
-    void theLowestMemoryLimitOfAGroupAndItsAncestorsApplies() throws IOException {
+    void theLowestQuotaOfAGroupAndItsAncestorsApplies() throws IOException {
         write("proc/self/cgroup", "0::/a/b/c");
-        write("sys/fs/cgroup/a/b/c/memory.max", "max");
-        write("sys/fs/cgroup/a/b/memory.max", "4096");
-        write("sys/fs/cgroup/a/memory.max", "8192");
-        assertThat(new ControlGroups(root).memoryBytes()).isEqualTo(4096);
+        write("sys/fs/cgroup/a/b/c/cpu.max", "max 100000");
+        write("sys/fs/cgroup/a/b/cpu.max", "50000 100000");
+        write("sys/fs/cgroup/a/cpu.max", "200000 100000");
+        assertThat(new ControlGroups(root).cores(4)).isEqualTo(0.5);
     }
 
     @Test
     void aSystemWithoutControlGroupsHasNoLimits() {
-        assertThat(new ControlGroups(root).memoryBytes()).isEqualTo(Long.MAX_VALUE);
+
         assertThat(new ControlGroups(root).cores(4)).isEqualTo(4);
     }
 

@@ -3,7 +3,6 @@ package io.aitta.tools.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.LauncherOptions;
-import io.aitta.platform.metrics.ControlGroups;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -157,25 +156,16 @@ class LauncherTest {
         run(Map.of(), "get");
         fakeJava("echo size_t MaxHeapSize = 1073741824; echo \"$*\"");
         assertThat(run(Map.of(), "serve").text.split("\\s+"))
-                .filteredOn(word -> word.matches("-X(X:|m).*") && !word.contains("HugePages"))
+                .filteredOn(word -> word.matches("-X(X:|m).*") && !word.matches(".*(HugePages|TrimNativeHeap).*"))
                 .containsExactlyElementsOf(LauncherOptions.NODE);
     }
 
     @Test
-    void aNodeIsSizedByTheMemoryLimitThatItsJvmMisses() throws Exception {
+    void oneShortJvmRunsBeforeANode() throws Exception {
         run(Map.of(), "get");
-        fakeJava("""
-                case $* in
-                    *%s) echo '[warning] of the JVM'; echo -XX:MaxRAM=2147483648 ;;
-                    *-XX:MaxRAM=2147483648*-version) echo size_t MaxHeapSize = 1073741824 ;;
-                    *) echo "$*" ;;
-                esac
-                """.formatted(ControlGroups.class.getName()));
-        assertThat(run(Map.of(), "serve").text)
-                .contains("-XX:MaxRAM=2147483648", "-Xmn256m")
-                .doesNotContain("[warning]");
-        assertThat(run(Map.of("JAVA_TOOL_OPTIONS", "-XX:MaxRAM=1g"), "serve").text)
-                .doesNotContain("-XX:MaxRAM=2147483648");
+        Files.delete(dir.resolve("jdk/starts"));
+        run(Map.of(), "serve");
+        assertThat(Files.readAllLines(dir.resolve("jdk/starts"))).hasSize(2);
     }
 
     /** The real JVM must accept the launcher's options together with the user's, and without a warning. */
@@ -325,12 +315,12 @@ class LauncherTest {
         return new Result(process.exitValue(), Files.readString(output, StandardCharsets.UTF_8));
     }
 
-    /** A JVM that tells its version, and otherwise runs the script. */
+    /** A JVM that counts its starts, tells its version if it is asked, and runs the script. */
     private void fakeJava(String script) throws IOException {
-        executable(
-                dir.resolve("jdk/bin/java"),
-                "if [ \"$1\" = -version ]; then echo \"openjdk version \\\"${FAKE_VERSION:-25.0.1}\\\"\" >&2; exit; fi\n"
-                        + script);
+        executable(dir.resolve("jdk/bin/java"), """
+                echo >> "$JAVA_HOME/starts"
+                case $* in *-version) echo "openjdk version \\"${FAKE_VERSION:-25.0.1}\\"" >&2 ;; esac
+                """ + script);
     }
 
     private static void executable(Path file, String script) throws IOException {

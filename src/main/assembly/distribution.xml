@@ -96,7 +96,6 @@
         <include>examples/**</include>
         <include>src/main/**</include>
         <include>src/license/NOTICE.ftl</include>
-        <include>src/test/resources/conformance/visits.go</include>
         <include>src/test/resources/conformance/routing.json</include>
       </includes>
       <excludes><exclude>examples/*/node_modules/**</exclude><exclude>examples/*/target/**</exclude></excludes>

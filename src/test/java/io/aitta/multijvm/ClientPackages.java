@@ -31,14 +31,17 @@ record ClientPackages(Path dir) {
             npm install --loglevel=error --prefer-offline --no-audit --no-fund ./aitta-client-*.tgz \\
                 esbuild@0.28.2 typescript@7.1.2 @types/node@26.6.13
 
-            mkdir -p go/src
-            jar xf "$SOURCE"/target/lib/protobuf-java-[0-9]*.jar google/protobuf/descriptor.proto
-            protoc -I node_modules/aitta-client/proto -I . --go_out=go/src --go-grpc_out=go/src \\
-                aitta/v1/kv.proto aitta/v1/lock.proto aitta/v1/options.proto aitta/v1/redis.proto
-            GO111MODULE=off GOPATH="$PWD/go:$GO_LIBRARIES" go build -o visits "$SOURCE/src/test/resources/conformance/visits.go"
+            mkdir -p checkout/examples/go
+            cp "$SOURCE"/examples/go/*.go checkout/examples/go
+            ln -s "$SOURCE/src" "$SOURCE/target" checkout
+            cd checkout/examples/go
+            eval "$GO_COMMANDS"
+            go vet .
+            test -z "$(gofmt -l ./*.go | tee /dev/stderr)"
             """;
 
-    static ClientPackages installIn(Path dir) {
+    /** @param goCommands build the example in Go, in its directory of a checkout */
+    static ClientPackages installIn(Path dir, String goCommands) {
         String python = System.getenv().getOrDefault("AITTA_TEST_PYTHON", "");
         Prerequisites.require(
                 Files.isRegularFile(Path.of(python)),
@@ -49,10 +52,14 @@ record ClientPackages(Path dir) {
                 Files.isDirectory(GO_LIBRARIES.resolve("src/google.golang.org/grpc")),
                 "Debian's golang-google-grpc-dev");
         var environment = Map.of(
-                "SOURCE", Path.of("").toAbsolutePath().toString(),
-                "PROJECT", dir.toString(),
-                "PYTHON", python,
-                "GO_LIBRARIES", GO_LIBRARIES.toString());
+                "SOURCE",
+                Path.of("").toAbsolutePath().toString(),
+                "PROJECT",
+                dir.toString(),
+                "PYTHON",
+                python,
+                "GO_COMMANDS",
+                goCommands);
         try (var program = Program.of(dir, List.of("sh", "-ec", "cd \"$PROJECT\"\n" + INSTALL), environment)) {
             var result = program.feed("").result(Duration.ofMinutes(8));
             assertThat(result.status()).as(result.out() + result.err()).isZero();
@@ -65,6 +72,6 @@ record ClientPackages(Path dir) {
     }
 
     String goService() {
-        return dir.resolve("visits").toString();
+        return dir.resolve("checkout/examples/go/target/visits").toString();
     }
 }

@@ -8,8 +8,10 @@ import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.client.AittaClient;
+import io.aitta.client.AittaTable;
 import io.aitta.client.ApiCoverage;
 import io.aitta.client.Endpoint;
+import io.aitta.client.KeyRange;
 import io.aitta.platform.security.Grant;
 import io.aitta.platform.security.TestCa;
 import io.aitta.platform.security.TokenFile;
@@ -54,6 +56,7 @@ class ConformanceIT {
     private static final Path METADATA_GUIDE = Path.of("docs/building/metadata.md");
     private static final Path PYTHON_PAGE = Path.of("client/python/README.md");
     private static final Path NODE_PAGE = Path.of("client/node/README.md");
+    private static final Path GO_PAGE = Path.of("examples/go/README.md");
     private static final Path PROGRAMS = Path.of("src/test/resources/conformance");
     private static final Path FILE_SYSTEM = Path.of("examples/filesystem/filesystem.py");
     private static final Path ETCD_COPY = Path.of("examples/etcd/copy_etcd.py");
@@ -91,7 +94,7 @@ class ConformanceIT {
 
     @BeforeAll
     static void install() throws IOException {
-        packages = ClientPackages.installIn(dir);
+        packages = ClientPackages.installIn(dir, snippet(GO_PAGE, "sh"));
         // Node.js finds the package only for a program in the project's directory.
         try (var programs = Files.list(PROGRAMS)) {
             for (Path program : programs.filter(Files::isRegularFile).toList()) {
@@ -154,6 +157,7 @@ class ConformanceIT {
         awaitEach("reports the " + total, output -> output.contains(total));
         assertOneLeaderAtATime();
         assertTourCountsOn();
+        assertGoMirrorsItsMembers(table);
         var files = fileSystem.feed("").result();
         assertThat(files.status()).as(files.err()).isZero();
         stage.say("%d valid snapshots; %s", files.out().lines().count() - 1, files.lastLine());
@@ -297,8 +301,7 @@ class ConformanceIT {
                             ? cluster.endpoints()
                             : cluster.node(1).endpoint().toString());
             command.add(name);
-            // Debian's grpc-go is older than 1.42, since which retries are on by default.
-            services.put(name, Program.of(dir, command, Map.of("GRPC_GO_RETRY", "on")));
+            services.put(name, Program.of(dir, command, Map.of()));
         });
     }
 
@@ -320,6 +323,24 @@ class ConformanceIT {
                         .setPartitions(1)
                         .build());
         fileSystem = Program.of(dir, List.of(command("filesystem_load.py", cluster.endpoints(), "files")), Map.of());
+    }
+
+    private void assertGoMirrorsItsMembers(AittaTable table) {
+        table.set("members:other", "").await();
+        awaitGoMembers("[go other]");
+        table.deleteRange(KeyRange.ofPrefix("members:o")).await();
+        table.set("members:later", "").await();
+        awaitGoMembers("[go later]");
+    }
+
+    private void awaitGoMembers(String end) {
+        Await.until("the members end with " + end, LIMIT, () -> lastGoMembers().endsWith(end));
+    }
+
+    private String lastGoMembers() {
+        var go = services.get("go");
+        assertNoError("go", go);
+        return go.output().lines().filter(line -> line.startsWith("members ")).reduce("", (earlier, later) -> later);
     }
 
     private void awaitMoreSnapshots() {

@@ -41,6 +41,22 @@ class RedisAllNodesIT {
     }
 
     @Test
+    void afterWaitAllReplicasServeAWriteAcrossPartitions() {
+        create(CreateTableRequest.newBuilder().setName("wait-across").setPartitions(2));
+        var writer = connect(1);
+        var reader = connect(2);
+        reader.call("READONLY");
+        for (int i = 0; i < 20; i++) {
+            // The release of the second turn may wait.
+            writer.call("MSET", "{a}", "old", "{b}", "old");
+            writer.call("MSET", "{a}", "" + i, "{b}", "" + i);
+            assertThat(writer.call("WAIT", "2", "0")).isEqualTo(2L);
+            assertThat(List.of(reader.call("GET", "{a}"), reader.call("GET", "{b}")))
+                    .containsOnly("" + i);
+        }
+    }
+
+    @Test
     void onlyForClusterClientsTheRepliesOfTheNodesAddUp() {
         create(CreateTableRequest.newBuilder().setName("as-cluster").setPartitions(1));
         connect(2).call("SUBSCRIBE", "sum");

@@ -17,9 +17,9 @@ import java.util.concurrent.CompletionStage;
  * acknowledges a transaction before the partitions have its changes, and its keys stay locked until then. So it is enough
  * to wait until the turn that holds locks now has released them. The locks of later turns do not delay the barrier.
  */
-record LockBarrier(PartitionAccess partitions, PartitionId partition, long deadlineNanos) {
+public record LockBarrier(PartitionAccess partitions, PartitionId partition, long deadlineNanos) {
     /** Returns the partition's state after the barrier, as a page without changes. */
-    CompletionStage<ChangesReply.Page> pass() {
+    public CompletionStage<ChangesReply.Page> pass() {
         return state().thenCompose(this::after);
     }
 

@@ -2,12 +2,11 @@ package io.aitta.redis.port.commands;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.watch.LockBarrier;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.ChangesReply;
-import io.aitta.partition.replica.requests.Query;
-import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.redis.commands.RedisException;
@@ -19,13 +18,14 @@ import io.aitta.redis.port.Reply;
 import io.aitta.redis.port.Request;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import java.util.stream.IntStream;
 
 /**
  * A WAIT or WAITAOF for more replicas than the majority that every acknowledged write has already reached. It asks the
- * primaries of the selected table for their applied indexes, which cover the client's writes, and then polls the nodes
+ * primaries of the selected table for their applied indexes behind a {@link LockBarrier}, which cover the client's writes, and then polls the nodes
  * until enough replicas have applied their logs up to those indexes. Afterwards the client can read its own writes from
  * these replicas with READONLY.
  */
@@ -117,15 +117,23 @@ public final class WaitCommand {
     /** Reads the applied index of each primary that has not responded yet. After a rejection, the next poll retries. */
     private CompletableFuture<Void> readTargets() {
         var access = request.services.node().partitions();
-        var indexOnly = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);
+
         return CompletableFuture.allOf(IntStream.range(0, targets.length)
                 .filter(i -> targets[i] == UNKNOWN)
-                .mapToObj(i -> access.changes(
-                                partitions.get(i), indexOnly, ReadLevel.STRONG, request.services.deadline())
-                        .thenAccept(reply ->
-                                targets[i] = reply instanceof ChangesReply.RetainedRange kept ? kept.index() : UNKNOWN)
+                .mapToObj(i -> new LockBarrier(access, partitions.get(i), request.services.deadline())
+                        .pass()
+                        .thenApply(ChangesReply.Page::index)
+                        .exceptionally(WaitCommand::unknownIfRejected)
+                        .thenAccept(index -> targets[i] = index)
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
+    }
+
+    private static long unknownIfRejected(Throwable failure) {
+        if (failure.getCause() instanceof ApiException) {
+            return UNKNOWN;
+        }
+        throw new CompletionException(failure.getCause());
     }
 
     /** The smallest number, over all partitions, of replicas besides the primary that have applied the target. */

@@ -59,6 +59,11 @@ public final class Pipelining {
         lastSentAtNanos = nowNanos;
     }
 
+    /** Whether batches may overlap at all, by the round trip that was known when the last one was sent. */
+    public synchronized boolean isDistant() {
+        return roundTripNanos >= DISTANT_NANOS;
+    }
+
     /**
      * Whether another batch may be sent now. If not, the caller asks again when a write arrives or a batch completes.
      *
@@ -66,6 +71,6 @@ public final class Pipelining {
      */
     public synchronized boolean allowsAnother(long inFlight, long nowNanos) {
         boolean isDue = nowNanos - lastSentAtNanos >= roundTripNanos / PACED_BATCHES_PER_ROUND_TRIP;
-        return roundTripNanos >= DISTANT_NANOS && inFlight < (isDue ? MAX_IN_FLIGHT : UNPACED_IN_FLIGHT);
+        return isDistant() && inFlight < (isDue ? MAX_IN_FLIGHT : UNPACED_IN_FLIGHT);
     }
 }

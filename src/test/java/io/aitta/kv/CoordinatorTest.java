@@ -76,6 +76,37 @@ class CoordinatorTest {
         assertThat(table.coordinator.mayBeConfirmed()).isFalse();
     }
 
+    @Test
+    void aVoidedBatchBehindAReadNeverTakesEffect() {
+        var table = new MemoryTable(3);
+        String a = table.keyIn(0, "a");
+        String b = table.keyIn(1, "b");
+        var exists = Commands.request(Commands.command("exists", a, table.keyIn(2, "c")));
+        byte[] read = Operation.newBuilder()
+                .setRedis(exists)
+                .setIsRepeatable(true)
+                .build()
+                .toByteArray();
+        byte[] increment =
+                Commands.write(Commands.multi(List.of(Commands.command("incr", a), Commands.command("incr", b))));
+        var stamp = SessionStamp.newBuilder()
+                .setClientId(ByteString.copyFromUtf8("lane"))
+                .setAcknowledgedBelow(1);
+        var reads = new Request(stamp.setSequence(1).build(), List.of(read), List.of(Deferral.tag(1, true)));
+        var voided = new Request(stamp.setSequence(2).build(), List.of(increment), List.of(Deferral.tag(2, true)));
+
+        // A second attempt of the read is set aside, so the lane voids the batch behind it.
+        table.down.add(2);
+        assertThat(Operations.kindOf(table.turn(reads).outcomes().getFirst())).isEqualTo(Outcome.KindCase.LOCKED);
+        table.down.clear();
+        table.idleFor(1_000);
+        // The delayed first attempts arrive, and then the write in a new batch.
+        table.turn(reads, voided);
+        table.turn(new Request(stamp.setSequence(3).setAcknowledgedBelow(3).build(), List.of(increment)));
+
+        assertThat(Commands.texts(table.run("mget", a, b).getRedis())).containsExactly("1", "1");
+    }
+
     private static boolean mayBeConfirmed(boolean onlyReads, long aheadMillis) {
         var table = new MemoryTable(2);
         var command = Commands.command(onlyReads ? "exists" : "del", table.keyIn(0, "a"), table.keyIn(1, "b"));

@@ -270,6 +270,7 @@ final class TurnClient {
                 .setClientId(ByteString.copyFromUtf8("client" + id))
                 .setSequence(sequence)
                 .setAcknowledgedBelow(sequence)
+                .setIsAlone(!hasSession)
                 .build();
     }
 

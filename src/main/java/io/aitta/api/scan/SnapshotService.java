@@ -144,7 +144,7 @@ public final class SnapshotService {
                     if (pinned.reply() instanceof WriteReply.Unknown && renews(table)) {
                         send(table, slots, Pins.undo(pin.getName(), slots), call, laterDeadline());
                     }
-                    return snapshotIn(pinned, table, slots, call);
+                    return snapshotIn(pinned, pin.getName(), table, slots, call);
                 })
                 .whenComplete((snapshot, failure) ->
                         closes.settle(carried, failure == null ? partitionsOf(snapshot) : Set.of()));
@@ -179,7 +179,9 @@ public final class SnapshotService {
         return (int) (millis == 0 ? DEFAULT_LIFETIME.toMillis() : millis);
     }
 
-    private CompletionStage<TableSnapshot> snapshotIn(Response pinned, TableRoutes table, SlotRange slots, Call call) {
+    /** @param prefix of the snapshot's name, and of any twin that a lost response of the coordinator has left */
+    private CompletionStage<TableSnapshot> snapshotIn(
+            Response pinned, ByteString prefix, TableRoutes table, SlotRange slots, Call call) {
         Outcome outcome = PartitionRequest.outcome(pinned.reply(), Outcome.getDefaultInstance(), call);
         ByteString name = outcome.getPinned();
         List<PartitionIndex> entries = pinned.partition().isCoordinator()
@@ -202,7 +204,8 @@ public final class SnapshotService {
                         parts.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((snapshot, failure) -> {
                     var pinnedIn = idsOf(table, entries.stream().mapToInt(PartitionIndex::getPartition));
-                    Runnable close = () -> sendToEach(pinnedIn, Pins.close(name), laterDeadline());
+                    Pin closing = renews(table) ? Pins.closingAll(prefix) : Pins.closing(name);
+                    Runnable close = () -> sendToEach(pinnedIn, Pins.close(closing), laterDeadline());
                     if (failure == null) {
                         call.context().ifAbandoned(close);
                     } else {

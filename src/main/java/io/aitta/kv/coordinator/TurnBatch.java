@@ -42,6 +42,10 @@ final class TurnBatch {
     void declareFrom(RequestCursor cursor) {
         for (int request = cursor.responses().size(); request < requests.size(); request++) {
             var operations = requests.get(request).operations();
+            var stamp = requests.get(request).stamp();
+            // Whether a later batch that overlaps takes effect depends on the outcomes that its session has for this
+            // one.
+            onlyReads &= stamp == null || stamp.getIsAlone();
             for (int position = 0; position < operations.size(); position++) {
                 if (rows.hasManyKeys()) {
                     onlyReads = false;
@@ -59,7 +63,7 @@ final class TurnBatch {
         }
     }
 
-    /** Whether all operations of all requests are known to be {@linkplain TurnOperation#isRepeatable repeatable}. */
+    /** Whether all operations of all requests are known to be {@linkplain TurnOperation#isRepeatable repeatable}, and need no session. */
     boolean onlyReads() {
         return onlyReads;
     }

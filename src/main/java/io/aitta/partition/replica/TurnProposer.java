@@ -15,6 +15,7 @@ import io.aitta.partition.replica.ReplicaLog.Batch;
 import io.aitta.partition.replica.flow.StuckReplicas;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
@@ -116,7 +117,7 @@ final class TurnProposer implements Proposer {
         if (current.isIdle()) {
             var requests = batch.writes().stream()
                     .map(write -> new Evaluator.Request(
-                            write.stamp(), write.operations(), write.tags(), Set.of(), write.deadlines()))
+                            stampOf(write), write.operations(), write.tags(), Set.of(), write.deadlines()))
                     .toList();
             current.doubtTime(local.doubtMillis());
             current.begin(requests, local.nowMicros(), context.limits.batchBytes(), batch.mostOperations());
@@ -132,6 +133,14 @@ final class TurnProposer implements Proposer {
                 isConfirmed
                         ? respondWithoutEntry(batch, current)
                         : proposalOf(batch, local.callStore(current::finish)));
+    }
+
+    /** Until the upgrade from release 0.7.0 is finalized, a snapshot is closed by its exact name, so it must not be taken twice. */
+    private @Nullable SessionStamp stampOf(Replica.Write write) {
+        var stamp = write.stamp();
+        return stamp == null || local.confirmsReads()
+                ? stamp
+                : stamp.toBuilder().clearIsAlone().build();
     }
 
     private Proposal proposalOf(Batch batch, Evaluator.Result result) {

@@ -57,7 +57,9 @@ final class WaitingRequests implements ReplicaLog.Source {
         /** Runs while requests are waiting. */
         TICK,
         /** Ends the delay of the next batch. */
-        NEXT_BATCH
+        NEXT_BATCH,
+        /** Ends the wait of a release of locks. */
+        RELEASE
     }
 
     private static final Duration TICK = Duration.ofMillis(20);
@@ -405,8 +407,8 @@ final class WaitingRequests implements ReplicaLog.Source {
             return false;
         }
         long leftNanos = write.sinceNanos() + Coordinator.STEADY_NANOS - local.nowNanos();
-        if (leftNanos > 0 && !timers.isScheduled(Timer.NEXT_BATCH)) {
-            timers.schedule(Timer.NEXT_BATCH, Duration.ofNanos(leftNanos), () -> {});
+        if (leftNanos > 0 && !timers.isScheduled(Timer.RELEASE)) {
+            timers.schedule(Timer.RELEASE, Duration.ofNanos(leftNanos), () -> {});
         }
         return leftNanos > 0;
     }

@@ -119,7 +119,7 @@ final class Lane {
             long now = table.node.clock.nanos();
             queue.fill(next, write -> prepare(write, now));
             if (!next.isEmpty()) {
-                var batch = window.append(next);
+                var batch = window.append(next, partition.isCoordinator());
                 if (batch.hasOverlapped) {
                     table.node.counters.batchesOverlapped().increment();
                 }

@@ -131,6 +131,9 @@ final class LaneBatch {
     /** Whether an earlier batch was outstanding when this one was first sent. */
     boolean hasOverlapped;
 
+    /** See {@code SessionStamp.is_alone}. */
+    boolean isAlone;
+
     /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
     final boolean hasScript;
 

@@ -103,6 +103,7 @@ final class LaneWindow implements Iterable<LaneBatch> {
         // A conditional batch must have the sequence number after that of the last batch. That is impossible if a later
         // batch was removed from the window, because its number is never used again.
         boolean mayOverlap = last.mayBeFollowed
+                && !last.isAlone
                 && last.sequence == lastSequence
                 && last.isInFlight()
                 && pipelining.allowsAnother(batches.size(), clock.nanos());
@@ -110,12 +111,13 @@ final class LaneWindow implements Iterable<LaneBatch> {
     }
 
     /** Appends a batch with the next sequence number. */
-    LaneBatch append(LaneBatch.Builder built) {
+    LaneBatch append(LaneBatch.Builder built, boolean isForCoordinator) {
         boolean isBehindScript = false;
         for (int i = 0; i < batches.size(); i++) {
             isBehindScript |= batches.get(i).hasScript;
         }
         var batch = new LaneBatch(built, ++lastSequence, isBehindScript);
+        batch.isAlone = isForCoordinator && batches.isEmpty() && !pipelining.isDistant();
         if (!batches.isEmpty()) {
             batch.hasOverlapped = true;
             long expected = first().sequence + batches.size();
@@ -136,6 +138,7 @@ final class LaneWindow implements Iterable<LaneBatch> {
         return session.toBuilder()
                 .setSequence(batch.sequence)
                 .setAcknowledgedBelow(first().sequence)
+                .setIsAlone(batch.isAlone)
                 .build();
     }
 

@@ -21,13 +21,12 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.topology.rules.AdminRequests;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -40,17 +39,20 @@ class TurnCostTest {
     /** One in each partition. */
     private static final List<String> KEYS = List.of("{a}", "{b}", "{c}", "{d}");
 
-    private static ShellWorld world;
-    private static ShellNode node;
-    private static int names;
+    @TempDir
+    Path directory;
+
+    private ShellWorld world;
+    private ShellNode node;
+    private int names;
 
     private long dataEntriesBefore;
     private long coordinatorEntriesBefore;
 
-    @BeforeAll
-    static void start(@TempDir Path directory) {
+    private void start(long distanceNanos) {
         world = new ShellWorld(1, ShellBug.NONE, directory, null);
         world.checkpointInterval = Duration.ofMinutes(5);
+        world.distanceNanos = distanceNanos;
         world.startQuietly();
         world.orchestrator.startReconciler();
         world.await(
@@ -63,22 +65,18 @@ class TurnCostTest {
         world.until(world.now() + SECONDS.toNanos(2));
         world.orchestrator.stopReconciler();
         node = world.nodes().iterator().next();
-    }
-
-    @AfterAll
-    static void stop() {
-        world.close();
-    }
-
-    @BeforeEach
-    void beginAtRest() {
-        world.until(world.now() + SECONDS.toNanos(2));
         dataEntriesBefore = entries(false);
         coordinatorEntriesBefore = entries(true);
     }
 
+    @AfterEach
+    void stop() {
+        world.close();
+    }
+
     @Test
     void aSnapshotInASeriesTakesOneEntryInEachPartitionWithTheCloseOfTheLastAndNoneAtTheCoordinator() {
+        start(0);
         List<Pin> closes = List.of();
         for (int i = 0; i < JOBS; i++) {
             var taken = run(Pins.take(
@@ -96,23 +94,14 @@ class TurnCostTest {
 
     @Test
     void aTransactionThatOnlyReadsTakesNoEntryAtTheCoordinator() {
-        var reads = TransactionRequest.newBuilder();
-        KEYS.subList(0, 2)
-                .forEach(key -> reads.addThenOperationsBuilder().getGetBuilder().setKey(copyFromUtf8(key)));
-
-        assertThat(run(Operation.newBuilder()
-                                .setTransaction(reads)
-                                .setIsRepeatable(true)
-                                .build()
-                                .toByteArray())
-                        .getTransaction()
-                        .getResultsList())
-                .hasSize(2);
+        start(0);
+        assertThat(run(readOfTwoKeys()).getTransaction().getResultsList()).hasSize(2);
         assertEntries(4, 0);
     }
 
     @Test
     void aWriteSetInASeriesSharesTheEntryOfTheNextLockInItsPartition() {
+        start(0);
         IntStream.range(0, JOBS).forEach(i -> setBoth(i % 2 * 2, "v"));
 
         assertEntries(2 * (JOBS + 3), JOBS);
@@ -120,6 +109,7 @@ class TurnCostTest {
 
     @Test
     void aWriteSetDoesNotWaitWhileAReadDoes() {
+        start(0);
         setBoth(0, "first");
         setBoth(2, "second");
         long committedNanos = world.now();
@@ -140,7 +130,39 @@ class TurnCostTest {
         assertThat(world.now() - committedNanos).isLessThan(10 * MILLI);
     }
 
-    private static void setBoth(int firstKey, String value) {
+    @Test
+    void overlappingReadsAtADistantCoordinatorVoidNoBatch() {
+        start(20 * MILLI);
+        var replies = new ArrayList<WriteReply>();
+        for (var each : world.nodes()) {
+            var write = Write.toKeys(each.ownerOf(KEYS.getFirst()), SlotRange.ALL, readOfTwoKeys());
+            IntStream.range(0, JOBS)
+                    .forEach(i -> world.time.after(
+                            23 * MILLI * i, () -> each.process().orElseThrow().write(write, TIMEOUT, replies::add)));
+        }
+        world.until(world.now() + SECONDS.toNanos(3));
+
+        assertThat(replies).hasSize(3 * JOBS).hasOnlyElementsOfType(WriteReply.Done.class);
+        var counters = world.nodes().stream()
+                .map(each -> each.process().orElseThrow().resources.counters())
+                .toList();
+        assertThat(counters)
+                .anyMatch(each -> each.batchesOverlapped().sum() > 0)
+                .allMatch(each -> each.batchesVoided().sum() == 0);
+    }
+
+    private static byte[] readOfTwoKeys() {
+        var reads = TransactionRequest.newBuilder();
+        KEYS.subList(0, 2)
+                .forEach(key -> reads.addThenOperationsBuilder().getGetBuilder().setKey(copyFromUtf8(key)));
+        return Operation.newBuilder()
+                .setTransaction(reads)
+                .setIsRepeatable(true)
+                .build()
+                .toByteArray();
+    }
+
+    private void setBoth(int firstKey, String value) {
         var sets = TransactionRequest.newBuilder();
         KEYS.subList(firstKey, firstKey + 2)
                 .forEach(key -> sets.addThenOperationsBuilder()
@@ -163,25 +185,25 @@ class TurnCostTest {
                 .isEqualTo(atCoordinator);
     }
 
-    private static long entries(boolean ofCoordinator) {
+    private long entries(boolean ofCoordinator) {
         return process().replicas.all().stream()
                 .filter(replica -> replica.id().isCoordinator() == ofCoordinator)
                 .mapToLong(LocalReplica::appliedIndex)
                 .sum();
     }
 
-    private static ShellProcess process() {
+    private ShellProcess process() {
         return node.process().orElseThrow();
     }
 
-    private static Outcome run(byte[] operation) {
+    private Outcome run(byte[] operation) {
         var reply = new CompletableFuture<WriteReply>();
         process()
                 .write(Write.toKeys(node.ownerOf(KEYS.getFirst()), SlotRange.ALL, operation), TIMEOUT, reply::complete);
         return ShellBank.outcomeIn(await(reply));
     }
 
-    private static <T> T await(CompletableFuture<T> future) {
+    private <T> T await(CompletableFuture<T> future) {
         for (long end = world.now() + 2 * TIMEOUT; !future.isDone() && world.now() < end; ) {
             world.until(world.now() + MILLI / 10);
         }

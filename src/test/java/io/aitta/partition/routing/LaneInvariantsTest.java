@@ -216,11 +216,11 @@ class LaneInvariantsTest {
         var window = new LaneWindow(clock, lanes.pipeliningFor(FIRST), ByteString.copyFromUtf8("id"));
         var batch = new LaneBatch.Builder(false);
         batch.add(queued(new CompletableFuture<>()));
-        window.append(batch);
-        window.append(batch);
+        window.append(batch, false);
+        window.append(batch, false);
         window.dissolveLast();
 
-        assertThatThrownBy(() -> window.append(batch)).hasMessageContaining("batch 3 is sent instead of 2");
+        assertThatThrownBy(() -> window.append(batch, false)).hasMessageContaining("batch 3 is sent instead of 2");
         assertThatThrownBy(() -> window.beginSession(ByteString.EMPTY, 0)).isInstanceOf(Invariant.Broken.class);
     }
 

@@ -464,6 +464,9 @@ public final class BulkReads implements BulkReader {
         if (replica.appliedIndex() > query.after() || !isRunning(replica)) {
             // The replica has applied an entry, or stopped, before the listener was registered.
             listener.run();
+        } else if (replica.isPrimary() && !replica.reads().lockedKeys().isEmpty()) {
+            // The release of these locks may be waiting for company.
+            replica.actor().tell(Replica.Signal.WAKE);
         }
         Supplier<Optional<BulkReply>> read = () -> replica.progress().getsNewEntries()
                 ? Optional.of(changes(replica, query, replica.store().applyState()))

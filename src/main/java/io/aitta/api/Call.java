@@ -72,6 +72,10 @@ public record Call(
         return new Call(deadlineNanos, context, reservation, caller, connection, clientVersion, isInStream);
     }
 
+    public Call withDeadline(long nanos) {
+        return new Call(nanos, context, memory, caller, connection, clientVersion, isInStream);
+    }
+
     public Call by(Principal principal) {
         return new Call(deadlineNanos, context, memory, principal, connection, clientVersion, isInStream);
     }

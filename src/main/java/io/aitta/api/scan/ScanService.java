@@ -113,6 +113,26 @@ public record ScanService(
         });
     }
 
+    /** The keys that an ordered scan has not passed yet. */
+    public KeySpan restOf(ScanRequest request) {
+        var table = routing.now().table(request.getTable());
+        var part = partOf(request, request.getHeader().getSnapshot(), table);
+        var after = Cursor.decode(request.getCursor(), table, part).after();
+        return after == null ? part.span() : part.span().beyond(after, request.getReverse());
+    }
+
+    /** The cursor with which a scan at a snapshot continues at another snapshot. */
+    public ByteString cursorAt(ByteString snapshot, ScanRequest request) {
+        var table = routing.now().table(request.getTable());
+        var part = partOf(request, request.getHeader().getSnapshot(), table);
+        return Cursor.decode(request.getCursor(), table, part).encode(table, partOf(request, snapshot, table));
+    }
+
+    private ResolvedRange partOf(ScanRequest request, ByteString snapshot, TableRoutes table) {
+        var range = ResolvedRange.of(request.getRange(), table, limits).at(snapshot);
+        return modeOf(request).isOrdered() ? range.inKeyOrder(request.getReverse(), request.getWithCondition()) : range;
+    }
+
     private static Mode modeOf(ScanRequest request) {
         if (request.getReverse()) {
             return Mode.DESCENDING;
@@ -146,17 +166,14 @@ public record ScanService(
             this.memory = call.memory();
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
-            var range = ResolvedRange.of(request.getRange(), table, limits)
-                    .at(request.getHeader().getSnapshot());
-            var mode = modeOf(request);
-            part = mode.isOrdered() ? range.inKeyOrder(request.getReverse(), request.getWithCondition()) : range;
+            part = partOf(request, request.getHeader().getSnapshot(), table);
             var freshness = ReadFreshness.of(
                     request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
             var cursor = request.getCursor().isEmpty()
                     ? Cursor.at(part.slots(), null)
                     : Cursor.decode(request.getCursor(), table, part);
             reader = new SlotReader(partitions, routing, table, freshness);
-            rows = new TableScan(reader, part, mode, request, cursor, memory);
+            rows = new TableScan(reader, part, modeOf(request), request, cursor, memory);
             if (request.getWithCondition()) {
                 rows.releaseSnapshots();
             }

@@ -80,7 +80,7 @@ final class WatchEvents {
         return responses;
     }
 
-    private static boolean isOfLease(Change change) {
+    static boolean isOfLease(Change change) {
         return change.getKind() != Change.Kind.RANGE_DELETED && LeaseKeys.contains(change.getKey());
     }
 

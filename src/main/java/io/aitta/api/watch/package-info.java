@@ -16,7 +16,8 @@
  *
  * <p>A token has a partition and a log index for each range of slots ({@code WatchPosition}). A watch learns of a split
  * from the parent's log, and follows the child from that index; so do backups. A snapshot has such positions too, so
- * {@code Listings} can scan at it and then watch from it.
+ * {@code Listings} can scan at it and then watch from it. If the snapshot is lost, {@code UnchangedKeys} tells whether a
+ * later one can serve the rest of the listing.
  *
  * <p>Every 5 s, a watch reads from the tails how far the logs have nothing for it, and sends that as its token. This
  * takes no message to a tail or a replica.

@@ -63,7 +63,7 @@ class OpenWatchesTest {
     }
 
     @Test
-    void aWatchThatListsKeysIsStartingAndFailsIfItsSnapshotIsEnded() {
+    void aWatchThatListsKeysIsStartingAndFailsIfItsSnapshotIsEndedAfterAChange() {
         table = aitta.createTable(2);
         writeLargeKeys();
         var listing = watch(WatchRequest.newBuilder().setList(true));
@@ -73,6 +73,7 @@ class OpenWatchesTest {
         var snapshots = admin.listSnapshots(
                 ListSnapshotsRequest.newBuilder().setTable(table.name()).build());
         assertThat(snapshots.getSnapshotsList()).singleElement().matches(SnapshotInfo::getForWatch);
+        table.set("~last", "v").await();
         admin.endSnapshot(EndSnapshotRequest.newBuilder()
                 .setTable(table.name())
                 .setId(snapshots.getSnapshots(0).getId())

@@ -4,12 +4,15 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.Await;
 import io.aitta.api.PlainStubs;
 import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
 import io.aitta.partition.replica.PinnedStates;
 import io.aitta.proto.record.v1.ListingToken;
 import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.CloseSnapshotRequest;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TableOptions;
@@ -32,6 +35,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Listings, previous values and the ends of transactions, through plain stubs of a real node. */
 class RealWatchTest {
@@ -101,6 +106,81 @@ class RealWatchTest {
                 .isEqualTo("BAD_TOKEN");
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {1, 4})
+    void aListingOutlastsItsSnapshotsWhileOnlyListedKeysChange(int partitions) throws Exception {
+        var keys = writeSeveralPages(partitions);
+        var events = new ArrayList<Event>();
+        var token = nextPage(ByteString.EMPTY, events);
+        table.delete("k10").await();
+        endSnapshotOf(token);
+        token = nextPage(token, events);
+        table.set("k11", "new").await();
+        endSnapshotOf(token);
+        token = nextPage(token, events);
+        // The second substitute is open, and does not have this change.
+        table.delete("k39").await();
+
+        events.addAll(events(watch(WatchRequest.newBuilder().setToken(token)), keys.size() + 4 - events.size()));
+        assertThat(events.subList(0, keys.size()))
+                .allMatch(event -> event.getKind() == Event.Kind.KIND_LISTED)
+                .map(event -> event.getKey().toStringUtf8())
+                .isEqualTo(keys);
+        assertThat(events.get(keys.size()).getKind()).isEqualTo(Event.Kind.KIND_END_OF_LISTING);
+        assertThat(events.subList(keys.size() + 1, events.size()))
+                .map(RealWatchTest::text)
+                .containsExactlyInAnyOrder("KIND_DELETE k10=", "KIND_SET k11=new", "KIND_DELETE k39=");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"delete", "add", "deleteRange"})
+    void aListingFailsWithItsSnapshotIfARemainingKeyHasChanged(String change) throws Exception {
+        writeSeveralPages(2);
+        var token = nextPage(ByteString.EMPTY, new ArrayList<>());
+        switch (change) {
+            case "delete" -> table.delete("k39").await();
+            case "add" -> table.set("k40", "v").await();
+            default -> table.deleteRange(KeyRange.ofPrefix("k3")).await();
+        }
+        endSnapshotOf(token);
+
+        assertThat(PlainStubs.reasonOf(() -> nextPage(token, new ArrayList<>())))
+                .isEqualTo("TOKEN_EXPIRED");
+    }
+
+    private List<String> writeSeveralPages(int partitions) {
+        table = aitta.createTable(partitions);
+        var keys = IntStream.range(10, 40).mapToObj(i -> "k" + i).toList();
+        keys.forEach(key -> table.set(key, "v".repeat(30_000)).await());
+        return keys;
+    }
+
+    /** Reads one page of a listing in a call of its own, and returns the page's token. */
+    private ByteString nextPage(ByteString token, List<Event> events) {
+        try (var call = Context.current().withCancellation()) {
+            var before = call.attach();
+            try {
+                var responses = watch(WatchRequest.newBuilder().setList(true).setToken(token));
+                assertThat(responses.next().getEventsList()).isEmpty();
+                var page = responses.next();
+                events.addAll(page.getEventsList());
+                return page.getToken();
+            } finally {
+                call.detach(before);
+            }
+        }
+    }
+
+    private void endSnapshotOf(ByteString token) throws InvalidProtocolBufferException {
+        var listing = ListingToken.parseFrom(token.substring(1));
+        stubs.kv()
+                .closeSnapshot(CloseSnapshotRequest.newBuilder()
+                        .setTable(table.name())
+                        .setSnapshot(
+                                listing.getSubstitute().isEmpty() ? listing.getSnapshot() : listing.getSubstitute())
+                        .build());
+    }
+
     @Test
     void abandonedListingsLeaveMostSnapshotsOfTheirTableToOthers() throws Exception {
         table = aitta.createTable(1);
@@ -124,6 +204,7 @@ class RealWatchTest {
                         .exists("k0")
                         .handle((exists, failure) -> failure != null)
                         .join());
+        table.delete("k9").await();
         var oldest = WatchRequest.newBuilder().setToken(tokens.getFirst());
         assertThat(PlainStubs.reasonOf(() -> watch(oldest).forEachRemaining(_ -> {})))
                 .isEqualTo("TOKEN_EXPIRED");

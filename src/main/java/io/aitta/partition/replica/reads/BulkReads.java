@@ -338,7 +338,8 @@ public final class BulkReads implements BulkReader {
                 new Rejection(
                         ErrorReason.SNAPSHOT_EXPIRED,
                         "the snapshot is gone: it was closed, its lifetime is over, or all replicas of " + replica.id()
-                                + " have been restarted, lost or moved since; take a new one");
+                                + " have been restarted, lost or moved since, as in a rolling restart. Take a new snapshot, and"
+                                + " repeat the reads that must be of one state; a cursor of this one is not valid there");
             case PinnedStates.Found.Missing _, PinnedStates.Found.Pending _ ->
                 new Rejection(ErrorReason.NO_PRIMARY, where + " has not reached the snapshot yet");
         };

@@ -5,7 +5,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.rows.KeySpan;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.Arrays;
@@ -68,11 +67,6 @@ final class OrderedPage {
 
     private static int shareOf(int total, int spare, SlotRange slots) {
         return (int) Math.min(total, 1.5 * total * (slots.last() - slots.first() + 1) / KeyHash.SLOTS + spare);
-    }
-
-    /** Narrows a span to the keys that can still be on the merged page: those up to {@link #last}. */
-    synchronized KeySpan narrow(KeySpan span) {
-        return last == null ? span : span.upTo(ByteString.copyFrom(last), reverse);
     }
 
     synchronized void add(Page page) {

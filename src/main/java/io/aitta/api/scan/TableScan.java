@@ -119,7 +119,7 @@ public final class TableScan {
         if (mode.isOrdered() && !share.slots().equals(rest)) {
             return merge(from.after(), maxRows, maxBytes, deadlineNanos);
         }
-        var query = query(range.span(), share, from, maxRows, maxBytes, keep());
+        var query = query(share, from, maxRows, maxBytes, keep());
         return reader.scan(share.partition(), query, deadlineNanos).thenCompose(page -> {
             if (page == null) {
                 // The query was misrouted. A snapshot never loses slots, so either the scan had no snapshot, or it is
@@ -149,13 +149,7 @@ public final class TableScan {
         var from = Cursor.at(range.slots(), after);
         var merged = new OrderedPage(maxRows, maxBytes, mode == Mode.DESCENDING, memory);
         SlotReader.Attempt attempt = share -> {
-            var query = query(
-                    merged.narrow(range.span()),
-                    share,
-                    from,
-                    merged.rowsFrom(share.slots()),
-                    merged.bytesFrom(share.slots()),
-                    Keep.NEVER);
+            var query = query(share, from, merged.rowsFrom(share.slots()), merged.bytesFrom(share.slots()), Keep.NEVER);
             return reader.scan(share.partition(), query, deadlineNanos).thenApply(page -> {
                 if (page != null) {
                     reader.release(share.partition(), page.snapshot());
@@ -171,8 +165,8 @@ public final class TableScan {
         });
     }
 
-    private ScanQuery query(KeySpan span, Share share, Cursor from, int maxRows, int maxBytes, Keep keep) {
-        var selection = new Selection(span, share.slots(), mode);
+    private ScanQuery query(Share share, Cursor from, int maxRows, int maxBytes, Keep keep) {
+        var selection = new Selection(range.span(), share.slots(), mode);
         return new ScanQuery(
                 selection,
                 range.tag(),

@@ -17,6 +17,7 @@
  *
  * <p>A page within a hash tag takes one seek. Any other ordered page takes one for each of the 256 buckets, and a query
  * to each partition, unless the table has an {@code OrderedIndex}. Its cost does not depend on the size of the range.
+ * Later pages of the same state of a partition share their seeks ({@code MergedScan}).
  *
  * <p>An exact count is a scan whose pages hold sums instead of keys ({@code ExactCount}). Keys with the same hash tag
  * share a bucket but are not adjacent, so they are counted in that way, and removed one by one ({@code TaggedKeys}).

@@ -18,7 +18,7 @@ import org.rocksdb.RocksDBException;
  * bucket, and takes one seek for each bucket. A scan in key order merges the buckets. Returning to a bucket takes another
  * seek, so the merge {@linkplain #readAhead reads ahead} in each bucket, as far as the rows can still be on its page.
  */
-final class BucketScan {
+final class BucketScan implements ScannedRows {
     /** A larger row is not read ahead, because copying it in vain costs more than a seek. */
     private static final int MAX_BYTES_OF_ROW_AHEAD = 2 << 10;
 
@@ -101,7 +101,8 @@ final class BucketScan {
      * Moves to the next row; false at the end. An unordered scan leaves the snapshot at that row. The caller may move the
      * snapshot elsewhere between calls.
      */
-    boolean next() throws RocksDBException {
+    @Override
+    public boolean next() throws RocksDBException {
         if (current != null && current.value == null) {
             returnToCurrent();
             step();
@@ -121,16 +122,19 @@ final class BucketScan {
         return current != null;
     }
 
-    byte[] rowKey() {
+    @Override
+    public byte[] rowKey() {
         return requireNonNull(current).key;
     }
 
-    byte[] value() throws RocksDBException {
+    @Override
+    public byte[] value() throws RocksDBException {
         byte[] value = requireNonNull(current).value;
         return value != null ? value : returnToCurrent().value();
     }
 
-    int valueLength() throws RocksDBException {
+    @Override
+    public int valueLength() throws RocksDBException {
         byte[] value = requireNonNull(current).value;
         return value != null ? value.length : returnToCurrent().valueLength();
     }

@@ -250,7 +250,7 @@ public final class RocksStore implements Store {
      */
     ReplicaStore.View viewOf(RowSnapshot snapshot) {
         openSnapshots.add(snapshot);
-        return new RocksView(engine, snapshot, openSnapshots::remove);
+        return new RocksView(cache, snapshot, openSnapshots::remove);
     }
 
     @Override

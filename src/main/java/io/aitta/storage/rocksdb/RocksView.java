@@ -36,6 +36,7 @@ final class RocksView implements ReplicaStore.View {
     /** The approximate size of the rows that one call of a scan reads, even if it returns only their keys. */
     static final int READ_BYTES = 16 << 20;
 
+    private final RowCache cache;
     private final Engine engine;
     private final CloseGuard guard;
     private final RowSnapshot snapshot;
@@ -48,8 +49,9 @@ final class RocksView implements ReplicaStore.View {
      */
     private byte @Nullable [] lastRowRead;
 
-    RocksView(Engine engine, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
-        this.engine = engine;
+    RocksView(RowCache cache, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
+        this.cache = cache;
+        this.engine = cache.engine;
         this.guard = engine.guard();
         this.snapshot = snapshot;
         this.onClose = onClose;
@@ -73,7 +75,13 @@ final class RocksView implements ReplicaStore.View {
             var rest = guard.call("seek a random key", () -> RandomSeek.resolve(snapshot, selection));
             return scan(rest, after, wanted, maxRows, maxBytes, keysOnly, nowMillis);
         }
-        var scan = OrderedIndex.serves(applyState(), selection)
+        boolean isIndexed = OrderedIndex.serves(applyState(), selection);
+        boolean isMerged = !isIndexed && MergedScan.serves(cache, selection);
+        ScannedRows resumed = isMerged && after != null ? MergedScan.resume(cache, snapshot, selection, after) : null;
+        if (resumed != null) {
+            return pageOf(resumed, selection, wanted, maxRows, maxBytes, keysOnly, nowMillis);
+        }
+        var scan = isIndexed
                 ? new BucketScan(
                         snapshot,
                         RowLayout.ORDERED,
@@ -81,6 +89,21 @@ final class RocksView implements ReplicaStore.View {
                         after == null ? null : OrderedIndex.row(after))
                 : new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
         scan.readAhead(maxRows, maxBytes);
+        var page = pageOf(scan, selection, wanted, maxRows, maxBytes, keysOnly, nowMillis);
+        if (isMerged) {
+            MergedScan.notePage(cache, snapshot, selection, after, page);
+        }
+        return page;
+    }
+
+    private ReplicaStore.Page pageOf(
+            ScannedRows scan,
+            Selection selection,
+            Predicate<ByteString> wanted,
+            int maxRows,
+            int maxBytes,
+            boolean keysOnly,
+            long nowMillis) {
         boolean wantsLeases = selection.mode() == Selection.Mode.LEASES;
         return guard.call("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();

@@ -88,8 +88,8 @@ class RowCache {
         }
     }
 
-    /** A copy of what RocksDB has. A row is cached under its key, and ranges under the start of their collection. */
-    sealed interface Clean permits CleanRow, CleanRanges {
+    /** A copy of what RocksDB has. A row is cached under its key, ranges under the start of their collection, and blocks under their selection. */
+    sealed interface Clean permits CleanRow, CleanRanges, MergedBlocks {
         /** The heap that this entry takes in bytes, in addition to its key and {@link #CLEAN_ROW_OVERHEAD}. */
         int bytes();
     }
@@ -183,6 +183,11 @@ class RowCache {
      */
     final void lend(long bytes) {
         clean.policy().eviction().ifPresent(limit -> limit.setMaximum(Math.max(0, maxCleanBytes - bytes)));
+    }
+
+    /** The most that clean rows can take, in bytes. */
+    final long cleanCapacity() {
+        return maxCleanBytes;
     }
 
     final boolean isEnabled() {

@@ -8,7 +8,8 @@
  * share of memory, or until they are needed in RocksDB for a
  * flush, a view, or a change that bypasses the cache. {@code CachedRows} states the rules that keep the cache
  * consistent, and {@code RowCache} bounds its memory. The cache also keeps the ranges that are read again and again,
- * such as the head of a queue ({@code CacheAdmission}, {@code RangeFill}). These ranges are copies in the heap, because
+ * such as the head of a queue ({@code CacheAdmission}, {@code RangeFill}). It keeps the rows that a scan in key
+ * order has read for its next pages too ({@code MergedScan}). All these are copies in the heap, because
  * an iterator that is kept for reuse would pin memtables and files.
  *
  * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then

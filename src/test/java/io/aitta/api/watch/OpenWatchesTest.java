@@ -8,6 +8,7 @@ import io.aitta.Await;
 import io.aitta.api.PlainStubs;
 import io.aitta.client.AittaTable;
 import io.aitta.proto.v1.EndSnapshotRequest;
+import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ListSnapshotsRequest;
 import io.aitta.proto.v1.ListWatchesRequest;
 import io.aitta.proto.v1.SnapshotInfo;
@@ -69,18 +70,36 @@ class OpenWatchesTest {
         var listing = watch(WatchRequest.newBuilder().setList(true));
 
         awaitWatch("it is starting", watch -> watch.getStarting() && !watch.hasLagEntries());
+        table.set("~last", "v").await();
+        endTheSnapshot();
+
+        assertThatThrownBy(() -> listing.forEachRemaining(_ -> {})).hasMessageContaining("list the keys again");
+        Await.until("the watch is gone", LIMIT, () -> watches().isEmpty());
+    }
+
+    @Test
+    void aListingOfUnchangedKeysContinuesInItsCallIfItsSnapshotIsEnded() {
+        table = aitta.createTable(2);
+        writeLargeKeys();
+        var listing = watch(WatchRequest.newBuilder().setList(true));
+        var events = new ArrayList<>(listing.next().getEventsList());
+        endTheSnapshot();
+
+        while (events.getLast().getKind() == Event.Kind.KIND_LISTED) {
+            events.addAll(listing.next().getEventsList());
+        }
+        assertThat(events).map(Event::getKey).doesNotHaveDuplicates().hasSize(LARGE_KEYS + 1);
+    }
+
+    private void endTheSnapshot() {
         var admin = aitta.client().admin();
         var snapshots = admin.listSnapshots(
                 ListSnapshotsRequest.newBuilder().setTable(table.name()).build());
         assertThat(snapshots.getSnapshotsList()).singleElement().matches(SnapshotInfo::getForWatch);
-        table.set("~last", "v").await();
         admin.endSnapshot(EndSnapshotRequest.newBuilder()
                 .setTable(table.name())
                 .setId(snapshots.getSnapshots(0).getId())
                 .build());
-
-        assertThatThrownBy(() -> listing.forEachRemaining(_ -> {})).hasMessageContaining("list the keys again");
-        Await.until("the watch is gone", LIMIT, () -> watches().isEmpty());
     }
 
     @Test

@@ -15,7 +15,7 @@ import java.util.Optional;
  * counts. A read that is rejected, as with WRONG_TYPE, fails the transaction even if the function catches the exception.
  *
  * <p>An attempt may scan and count 100,000 keys. Its other reads and its writes may number as many as a request may have
- * keys, which is 10,000 by default. At most 256 of its pages and deleted ranges may be wider than one hash tag, and
+ * keys, which is 10,000 by default. At most 512 of its pages and deleted ranges may be wider than one hash tag, and
  * such a range pauses all partitions for the commit. Once the function has returned, all methods and iterators throw
  * {@link IllegalStateException}.
  */

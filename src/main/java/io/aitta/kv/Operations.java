@@ -246,7 +246,7 @@ public final class Operations {
 
     /** The ranges that an operation declares. Only a gRPC transaction has any. */
     public static List<RangeUse> rangesOf(OperationOrBuilder operation) {
-        return operation.hasTransaction() ? Transactions.ranges(operation.getTransaction()) : List.of();
+        return operation.hasTransaction() ? Transactions.reads(operation.getTransaction()) : List.of();
     }
 
     /** Whether an operation needs all slots, whatever keys it declares. */

@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LeaseIds;
-import io.aitta.kv.rows.RangeDigest;
 import io.aitta.kv.rows.TaggedSpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.MeteredRows;
@@ -14,6 +14,7 @@ import io.aitta.kv.space.WrongPartition;
 import io.aitta.kv.types.Strings;
 import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.RangeCondition;
@@ -21,9 +22,12 @@ import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionResult;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the range conditions and the range operations of one transaction, and limits the keys that they read together.
@@ -36,26 +40,39 @@ final class TransactionRanges {
     /** The most keys that the ranges of one transaction may have. Its partitions write nothing else while it reads them. */
     static final int MAX_KEYS = 100_000;
 
-    /** The most ranges of a transaction that are not within one hash tag. Each takes a seek in every bucket. */
-    static final int MAX_WIDE_RANGES = 256;
+    /** The most ranges of a transaction that are not within one hash tag. Each may take a seek in every bucket. */
+    static final int MAX_WIDE_RANGES = 512;
 
     private final KeyWrites writes;
     private final KeySpace keys;
+    private final SharedSeeks shared;
     private int keysLeft = MAX_KEYS;
 
-    TransactionRanges(KeyWrites writes) {
+    TransactionRanges(KeyWrites writes, List<Compare> compares) {
         this.writes = writes;
         this.keys = writes.keys();
+        shared = new SharedSeeks(compares);
     }
 
+    /** Must be called before the transaction writes. */
     boolean holds(RangeCondition condition) throws Rejected {
         var range = owned(condition.getRange());
+        var passed = shared.take(range, keys);
+        var tally = passed.orElseGet(SharedSeeks.Tally::new);
+        IntFunction<@Nullable KeySpan> rest =
+                bucket -> passed.isPresent() ? shared.rest(range.span(), bucket) : range.span();
         return switch (condition.getKindCase()) {
-            case EMPTY -> visit(range, (key, value) -> false) != condition.getEmpty();
+            case EMPTY -> (tally.keys > 0 || visit(range, rest, (key, value) -> false)) != condition.getEmpty();
             case DIGEST -> {
-                var digest = new RangeDigest();
-                forEach(range, (key, value) -> digest.add(key, value.getVersion()));
-                yield digest.bytes().equals(condition.getDigest());
+                visit(range, rest, (key, value) -> {
+                    tally.add(key, value.getVersion());
+                    return tally.keys <= keysLeft;
+                });
+                keysLeft -= tally.keys;
+                if (keysLeft < 0) {
+                    throw tooLarge();
+                }
+                yield tally.digest.bytes().equals(condition.getDigest());
             }
             case KIND_NOT_SET -> throw new Rejected(ErrorReason.MALFORMED_OPERATION, "a range condition has no kind");
         };
@@ -130,7 +147,7 @@ final class TransactionRanges {
 
     /** Visits all keys of a range in any order, and counts them against the limit. */
     private void forEach(TaggedSpan range, BiConsumer<ByteString, StoredValue> visitor) throws Rejected {
-        boolean isStopped = visit(range, (key, value) -> {
+        boolean isStopped = visit(range, _ -> range.span(), (key, value) -> {
             visitor.accept(key, value);
             return --keysLeft >= 0;
         });
@@ -139,12 +156,19 @@ final class TransactionRanges {
         }
     }
 
-    /** Returns whether the visitor has stopped the iteration. */
-    private boolean visit(TaggedSpan range, BiPredicate<ByteString, StoredValue> visitor) {
+    /**
+     * Returns whether the visitor has stopped the iteration.
+     *
+     * @param parts the part of the range to visit in each bucket; null for none
+     */
+    private boolean visit(
+            TaggedSpan range, IntFunction<@Nullable KeySpan> parts, BiPredicate<ByteString, StoredValue> visitor) {
         var slots = range.slots();
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            if (keys.visitKeys(
-                    bucket, range.span(), false, (key, value) -> !range.hasTagOf(key) || visitor.test(key, value))) {
+            KeySpan part = parts.apply(bucket);
+            if (part != null
+                    && keys.visitKeys(
+                            bucket, part, false, (key, value) -> !range.hasTagOf(key) || visitor.test(key, value))) {
                 return true;
             }
         }

@@ -58,6 +58,15 @@ final class Transactions {
         return keys;
     }
 
+    /** What a transaction may read of ranges. The {@linkplain SharedSeeks shared pass} is first, because it may cover the others. */
+    static List<RangeUse> reads(TransactionRequest request) {
+        var reads = ranges(request);
+        if (reads.size() > 1) {
+            new SharedSeeks(request.getComparesList()).pass().ifPresent(reads::addFirst);
+        }
+        return reads;
+    }
+
     /** The ranges of the compares and of both branches. */
     static List<RangeUse> ranges(TransactionRequest request) {
         var ranges = new ArrayList<RangeUse>(0);
@@ -204,7 +213,7 @@ final class Transactions {
 
     static TransactionResponse run(KeyWrites writes, TransactionRequest request) throws Rejected {
         var keys = writes.keys();
-        var ranges = new TransactionRanges(writes);
+        var ranges = new TransactionRanges(writes, request.getComparesList());
         boolean succeeded = true;
         for (var compare : request.getComparesList()) {
             // A range is not read if an earlier compare has failed already.

@@ -49,7 +49,8 @@
  *       {@code WorkMemory}.
  *   <li>The keys, the check and the function of a gRPC write: {@code KeyWrites}; of every kind of operation,
  *       {@code OperationType}.
- *   <li>How many keys the ranges of a transaction may have: {@code TransactionRanges}; which rows are fetched for them, {@code RangeUse}.
+ *   <li>How many keys the ranges of a transaction may have: {@code TransactionRanges}; which rows are fetched for them, {@code RangeUse};
+ *       which are read together, {@code SharedSeeks}.
  *   <li>Whether a script or transaction runs as a read: {@code ReadAttempts}.
  *   <li>Why a write waits or is sent again, and what resumes it: {@code WriteDelay}.
  *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are prefetched for it, {@code Trials}.

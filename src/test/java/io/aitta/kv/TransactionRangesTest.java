@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RequestId;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ScanEntry;
@@ -171,6 +172,72 @@ class TransactionRangesTest {
         assertThat(table.run(unchanged).getTransaction().getSucceeded()).isTrue();
         table.run((Object[]) command.split(" "));
         assertThat(table.run(unchanged).getTransaction().getSucceeded()).isFalse();
+    }
+
+    @Test
+    void threeHundredDirectoriesTakeOneSeekInEachBucket() {
+        var request = TransactionRequest.newBuilder();
+        partition.apply(
+                NOW_MILLIS,
+                IntStream.range(0, 6_000)
+                        .mapToObj(i -> Commands.write("set", "d" + i % 600 + "/" + i, 1))
+                        .toList());
+        var keys = entriesOf(
+                partition.apply(NOW_MILLIS, parse("then_operations {scan {}}")).getFirst());
+        IntStream.range(0, 300).forEach(i -> request.addCompares(unchanged("d" + 2 * i + "/", keys)));
+
+        long before = partition.reads;
+        var outcome = partition.apply(NOW_MILLIS, encode(request.build())).getFirst();
+        assertThat(outcome.getTransaction().getSucceeded()).isTrue();
+        assertThat(partition.reads - before).isBetween(256L, 260L);
+    }
+
+    /** Twelve of these ranges do not overlap. They share 12 keys of each bucket, so their pass ends in the middle of the 6,000 keys. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 8})
+    void conditionsThatShareTheirSeeksNoticeEveryChangeOfTheirRangesAndNoOther(int partitions) {
+        Function<byte[], Outcome> run = request ->
+                partitions == 1 ? partition.apply(NOW_MILLIS, request).getFirst() : table.run(request);
+        var fill = TransactionRequest.newBuilder();
+        IntStream.range(0, 6_000)
+                .forEach(i ->
+                        fill.addThenOperationsBuilder().getSetBuilder().setKey(copyFromUtf8((10 + i % 20) + "/" + i)));
+        run.apply(encode(fill.build()));
+        var prefixes = List.of("29/", "10/", "12/", "12/", "12/1", "14/", "18/", "19/", "20/", "21/", "22/", "26/");
+        for (int directory = 10; directory <= 30; directory++) {
+            var keys = entriesOf(run.apply(parse("then_operations {scan {}}")));
+            var request = TransactionRequest.newBuilder();
+            prefixes.forEach(prefix -> request.addCompares(unchanged(prefix, keys)));
+            for (String prefix : List.of("11/x", "27/x")) {
+                request.addComparesBuilder()
+                        .getRangeConditionBuilder()
+                        .setRange(KeyRange.newBuilder().setPrefix(copyFromUtf8(prefix)))
+                        .setEmpty(
+                                keys.stream().noneMatch(entry -> entry.getKey().startsWith(copyFromUtf8(prefix))));
+            }
+            byte[] conditions = encode(request.build());
+            assertThat(run.apply(conditions).getTransaction().getSucceeded()).isTrue();
+
+            run.apply(parse("then_operations {set {key: '" + directory + "/x'}}"));
+            assertThat(run.apply(conditions).getTransaction().getSucceeded())
+                    .as("after a change in %d", directory)
+                    .isEqualTo(!prefixes.contains(directory + "/") && directory != 11 && directory != 27);
+        }
+    }
+
+    private static List<ScanEntry> entriesOf(Outcome outcome) {
+        return resultOf(outcome).getEntriesList();
+    }
+
+    private static Compare.Builder unchanged(String prefix, List<ScanEntry> keys) {
+        var range = KeyRange.newBuilder().setPrefix(copyFromUtf8(prefix)).build();
+        var digest = new RangeDigest();
+        keys.stream()
+                .filter(entry -> entry.getKey().startsWith(range.getPrefix()))
+                .forEach(entry -> digest.add(entry.getKey(), entry.getVersion()));
+        var compare = Compare.newBuilder();
+        compare.getRangeConditionBuilder().setRange(range).setDigest(digest.bytes());
+        return compare;
     }
 
     @Test

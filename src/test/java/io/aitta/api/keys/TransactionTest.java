@@ -217,12 +217,12 @@ class TransactionTest {
             var stub = KvGrpc.newBlockingStub(generous.channel);
             String wide = "then_operations {count {}} ";
 
-            assertThat(stub.transaction(parse(wide.repeat(256) + "then_operations {count {range {tag: 't'}}}"))
+            assertThat(stub.transaction(parse(wide.repeat(512) + "then_operations {count {range {tag: 't'}}}"))
                             .getResultsCount())
-                    .isEqualTo(257);
-            rejected(() -> stub.transaction(parse(wide.repeat(257))))
+                    .isEqualTo(513);
+            rejected(() -> stub.transaction(parse(wide.repeat(513))))
                     .with(Code.INVALID_ARGUMENT, "BAD_TRANSACTION")
-                    .saying("at most 256 ranges");
+                    .saying("at most 512 ranges");
         }
     }
 

@@ -202,7 +202,7 @@ class TransactionRangesTest {
         IntStream.range(0, 6_000)
                 .forEach(i ->
                         fill.addThenOperationsBuilder().getSetBuilder().setKey(copyFromUtf8((10 + i % 20) + "/" + i)));
-        run.apply(encode(fill.build()));
+        assertThat(run.apply(encode(fill.build())).hasTransaction()).isTrue();
         var prefixes = List.of("29/", "10/", "12/", "12/", "12/1", "14/", "18/", "19/", "20/", "21/", "22/", "26/");
         for (int directory = 10; directory <= 30; directory++) {
             var keys = entriesOf(run.apply(parse("then_operations {scan {}}")));
@@ -218,7 +218,8 @@ class TransactionRangesTest {
             byte[] conditions = encode(request.build());
             assertThat(run.apply(conditions).getTransaction().getSucceeded()).isTrue();
 
-            run.apply(parse("then_operations {set {key: '" + directory + "/x'}}"));
+            byte[] change = parse("then_operations {set {key: '" + directory + "/x'}}");
+            assertThat(run.apply(change).hasTransaction()).isTrue();
             assertThat(run.apply(conditions).getTransaction().getSucceeded())
                     .as("after a change in %d", directory)
                     .isEqualTo(!prefixes.contains(directory + "/") && directory != 11 && directory != 27);

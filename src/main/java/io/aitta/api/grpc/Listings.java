@@ -182,9 +182,9 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
                     .setSubstitute(encoded)
                     .setCursor(scans.cursorAt(encoded, scan))
                     .build();
-            return new UnchangedKeys(scans.partitions(), scans.restOf(scan), deadlineNanos)
-                    .between(lost.only(slots), substitute.positions().only(slots))
-                    .exceptionally(Listings::failOfRead)
+            var rest = new UnchangedKeys(scans.partitions(), scans.restOf(scan), deadlineNanos);
+            return repeatable(rest.between(
+                            lost.only(slots), substitute.positions().only(slots)))
                     .thenApply(isUnchanged -> {
                         if (!isUnchanged) {
                             throw expired();
@@ -229,13 +229,16 @@ record Listings(SnapshotService snapshots, ListingSnapshots shared, ScanService 
     /** Releases the hold however the stream ends. */
     private static Source<WatchResponse, ?> holding(
             ListingSnapshots.Hold hold, Function<TableSnapshot, Source<WatchResponse, NotUsed>> responses) {
-        return Source.completionStage(hold.snapshot().exceptionally(Listings::failOfRead))
+        return Source.completionStage(repeatable(hold.snapshot()))
                 .flatMapConcat(responses::apply)
                 .watchTermination((_, done) -> done.whenComplete((_, _) -> hold.release()));
     }
 
-    private static <T> T failOfRead(Throwable failure) {
-        throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
+    /** Marks a failure as one after which the client may repeat its call. */
+    private static <T> CompletionStage<T> repeatable(CompletionStage<T> step) {
+        return step.exceptionally(failure -> {
+            throw ApiException.of(failure).ofRepeatableRequest().ofOwnDeadline();
+        });
     }
 
     private static boolean isSnapshotGone(Throwable failure) {

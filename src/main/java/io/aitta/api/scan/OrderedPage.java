@@ -24,7 +24,6 @@ final class OrderedPage {
 
     private final int maxRows;
     private final int maxBytes;
-    private final boolean reverse;
     private final Comparator<byte[]> order;
     private final Reservation memory;
 
@@ -46,7 +45,6 @@ final class OrderedPage {
     OrderedPage(int maxRows, int maxBytes, boolean reverse, Reservation memory) {
         this.maxRows = maxRows;
         this.maxBytes = maxBytes;
-        this.reverse = reverse;
         this.memory = memory;
         Comparator<byte[]> ascending = Arrays::compareUnsigned;
         order = reverse ? ascending.reversed() : ascending;

@@ -380,6 +380,19 @@ class TransactionRangesTest {
     }
 
     @Test
+    void threeHundredDirectoriesTakeOneReadOfEachPartition() {
+        fill(2_000, i -> "d" + i % 300 + "/" + i, 1);
+        var request = TransactionRequest.newBuilder();
+        IntStream.range(0, 300).forEach(i -> request.addCompares(unchanged("d" + i + "/x", List.of())));
+
+        assertThat(table.run(encode(request.build())).getTransaction().getSucceeded())
+                .isTrue();
+        assertThat(table.messages)
+                .filteredOn(TurnMessage.ReadRows.class::isInstance)
+                .hasSize(8);
+    }
+
+    @Test
     void aRangeWithinAHashTagLocksOnlyItsPartition() {
         table.run(parse("compares {range_condition {range {tag: 't'} empty: true}}"));
 

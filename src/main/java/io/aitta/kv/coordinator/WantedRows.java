@@ -168,6 +168,22 @@ final class WantedRows {
             ranges.remove(read.ranges.get(i));
             receive(read.ranges.get(i), response.getRuns(i), fetched);
         }
+        removeKnownRanges(fetched);
+    }
+
+    /** Leaves out of the next request the ranges that a wider one has covered, such as the shared pass of a transaction. */
+    private void removeKnownRanges(FetchedRows fetched) {
+        int kept = 0;
+        for (var wanted = ranges.iterator(); wanted.hasNext() && kept < MAX_RANGES_PER_REQUEST; ) {
+            var range = wanted.next();
+            if (range.omitsBytes
+                    && fetched.visit(range.from.toByteArray(), range.to.toByteArray(), false, (_, _) -> true)
+                            instanceof FetchedRows.Visit.Ended) {
+                wanted.remove();
+            } else {
+                kept++;
+            }
+        }
     }
 
     private void receive(Range range, Rows.Run run, FetchedRows fetched) {

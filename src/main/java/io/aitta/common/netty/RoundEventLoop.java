@@ -278,7 +278,7 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
 
     /** Keeps buffers in the heap, which has a budget. Netty's default pools would hold native memory, which has none. */
     private static final class HeapAllocator extends AbstractByteBufAllocator {
-        /** The buffer that all small reads reuse. A TLS handler keeps it while a record is incomplete. */
+        /** The buffer that all small reads and writes reuse. A TLS handler keeps it while a record is incomplete, and a full socket until it is sent. */
         private final ByteBuf reused;
 
         private final @Nullable ByteBufAllocator pool;

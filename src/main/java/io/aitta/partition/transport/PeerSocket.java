@@ -341,7 +341,8 @@ final class PeerSocket extends ChannelDuplexHandler {
                 return;
             }
             int length = Math.min(unsent.size(), CHUNK_BYTES);
-            var chunk = channel.alloc().heapBuffer(length, length);
+            // The event loop reuses this buffer, unless a write or a read still has it.
+            var chunk = channel.alloc().ioBuffer(length);
             unsent.substring(0, length).copyTo(chunk.array(), chunk.arrayOffset());
             unsent = unsent.substring(length);
             var write = channel.writeAndFlush(chunk.writerIndex(length));

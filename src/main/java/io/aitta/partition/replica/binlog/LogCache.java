@@ -1,5 +1,7 @@
 package io.aitta.partition.replica.binlog;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
@@ -9,7 +11,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
-import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The newest applied log entries of all replicas of a node, within {@link HeapShare#LOG_CACHE}. Watchers and lagging peers
@@ -47,19 +49,28 @@ public final class LogCache {
 
     /** The cached entries of one replica. They are consecutive. */
     public final class Tail {
+        /** The first {@link #evicted} elements are null. They are removed together, which moves each entry only once on average. */
         @GuardedBy("LogCache.this")
-        private final TreeMap<Long, Entry> entries = new TreeMap<>();
+        private final ArrayList<@Nullable Entry> entries = new ArrayList<>();
+
+        @GuardedBy("LogCache.this")
+        private int evicted;
+
+        /** The index of the oldest cached entry. */
+        @GuardedBy("LogCache.this")
+        private long first;
 
         private final HeapPool.Charge charge = pool.newCharge();
 
-        /**
-         * Appends an entry, which must directly follow the last cached entry. After {@link #clear}, it may have any
-         * index.
-         */
+        /** Appends an entry. Unless it directly follows the last cached entry, it replaces all of them. */
         @SuppressWarnings("GuardedBy") // Error Prone cannot see that the other tail belongs to the same cache.
         public void add(Entry entry) {
             synchronized (LogCache.this) {
-                entries.put(entry.index().value(), entry);
+                if (entry.index().value() != end()) {
+                    clear();
+                    first = entry.index().value();
+                }
+                entries.add(entry);
                 charge.set(charge.bytes() + bytesOf(entry));
                 added.add(new Added(this, entry.index().value()));
                 while (charge.bytes() > MAX_TAIL_BYTES) {
@@ -75,21 +86,40 @@ public final class LogCache {
 
         @GuardedBy("LogCache.this")
         private void evictUpTo(long index) {
-            while (!entries.isEmpty() && entries.firstKey() <= index) {
+            while (first <= index && first < end()) {
                 evictOldest();
             }
         }
 
         @GuardedBy("LogCache.this")
         private void evictOldest() {
-            charge.set(charge.bytes() - bytesOf(entries.pollFirstEntry().getValue()));
+            charge.set(charge.bytes() - bytesOf(get(first)));
+            entries.set(evicted++, null);
+            first++;
+            if (2 * evicted >= entries.size()) {
+                entries.subList(0, evicted).clear();
+                entries.trimToSize();
+                evicted = 0;
+            }
+        }
+
+        /** The index after that of the newest cached entry. */
+        @GuardedBy("LogCache.this")
+        private long end() {
+            return first + entries.size() - evicted;
+        }
+
+        @GuardedBy("LogCache.this")
+        private Entry get(long index) {
+            return requireNonNull(entries.get(evicted + (int) (index - first)));
         }
 
         /** Like {@link #read}, but also empty unless the entry {@code to} is cached and has the term {@code toTerm}. */
         List<Entry> readIfEndsWith(long from, long to, long toTerm, long maxBytes) {
             synchronized (LogCache.this) {
-                var last = entries.get(to);
-                return last != null && last.term().value() == toTerm ? read(from, to, maxBytes) : List.of();
+                return first <= to && to < end() && get(to).term().value() == toTerm
+                        ? read(from, to, maxBytes)
+                        : List.of();
             }
         }
 
@@ -99,14 +129,15 @@ public final class LogCache {
          */
         public List<Entry> read(long from, long to, long maxBytes) {
             synchronized (LogCache.this) {
-                if (!entries.containsKey(from)) {
+                if (from < first) {
                     return List.of();
                 }
                 var found = new ArrayList<Entry>();
                 long bytes = 0;
-                for (var entry : entries.tailMap(from, true).values()) {
+                for (long index = from; index <= to && index < end(); index++) {
+                    var entry = get(index);
                     bytes += entry.size();
-                    if (entry.index().value() > to || bytes > maxBytes && !found.isEmpty()) {
+                    if (bytes > maxBytes && !found.isEmpty()) {
                         break;
                     }
                     found.add(entry);
@@ -118,6 +149,8 @@ public final class LogCache {
         public void clear() {
             synchronized (LogCache.this) {
                 entries.clear();
+                entries.trimToSize();
+                evicted = 0;
                 charge.set(0);
             }
         }

@@ -62,6 +62,20 @@ class LogCacheTest {
     }
 
     @Test
+    void anEntryThatIsAppliedAgainAfterAFailureReplacesTheCachedOnes() {
+        var tail = cache.newTail();
+        tail.add(entry(1, 10));
+        long oneEntry = pool.usedBytes();
+        tail.add(entry(2, 10));
+        tail.add(entry(2, 10));
+
+        assertThat(pool.usedBytes()).isEqualTo(oneEntry);
+        assertThat(tail.read(1, ALL, ALL)).isEmpty();
+        assertThat(indexes(tail.read(2, ALL, ALL))).containsExactly(2L);
+        assertThat(tail.read(3, ALL, ALL)).isEmpty();
+    }
+
+    @Test
     void aReadKeepsToItsRangeItsSizeAndItsTerm() {
         var tail = cache.newTail();
         for (int index = 1; index <= 5; index++) {

@@ -231,11 +231,17 @@ public final class DiskMonitor implements AutoCloseable {
         }
     }
 
+    /** Finding the {@link FileStore} parses the table of all mounts. It is needed only to tell an error from a full disk. */
+    private static long freeBytesOf(Path directory) throws IOException {
+        long free = directory.toFile().getUsableSpace();
+        return free > 0 ? free : Files.getFileStore(directory).getUsableSpace();
+    }
+
     private @Nullable String checkSpace() {
         var measured = new ArrayList<Measured>();
         for (Path directory : directories) {
             try {
-                long free = Files.getFileStore(directory).getUsableSpace();
+                long free = freeBytesOf(directory);
                 long reserveBytes = reserveOf(directory);
                 measured.add(new Measured(directory, free, reserveBytes, space.with(free, minFreeBytes, reserveBytes)));
             } catch (IOException e) {

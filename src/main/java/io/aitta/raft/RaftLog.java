@@ -74,7 +74,7 @@ public final class RaftLog {
     }
 
     public Term lastTerm() {
-        return termAt(lastIndex());
+        return spans.isEmpty() ? baseTerm : spans.getLast().term();
     }
 
     /** The newest membership in the log, committed or not. */
@@ -100,7 +100,9 @@ public final class RaftLog {
 
     /** @throws IllegalStateException unless {@link #covers} */
     public Term termAt(LogIndex index) {
-        Invariant.check(covers(index), "term of %s asked of a log %s..%s", index, base, lastIndex());
+        if (!covers(index)) {
+            throw Invariant.broken("term of %s asked of a log %s..%s", index, base, lastIndex());
+        }
         return index.equals(base) ? baseTerm : spans.get(spanOf(index)).term();
     }
 
@@ -111,13 +113,10 @@ public final class RaftLog {
 
     /** @throws IllegalStateException unless {@link #isResident} */
     public Entry entry(LogIndex index) {
-        Invariant.check(
-                isResident(index),
-                "entry %s asked of a log %s..%s, evicted to %s",
-                index,
-                base,
-                lastIndex(),
-                evictedTo());
+        if (!isResident(index)) {
+            throw Invariant.broken(
+                    "entry %s asked of a log %s..%s, evicted to %s", index, base, lastIndex(), evictedTo());
+        }
         return new Entry(index, termAt(index), commands.get((int)
                 (index.value() - evictedTo().value() - 1)));
     }
@@ -295,7 +294,9 @@ public final class RaftLog {
     void evict(LogIndex limit) {
         int count = (int) Math.max(
                 0, Math.min(commands.size(), limit.value() - evictedTo().value()));
-        commands.subList(0, count).clear();
+        if (count > 0) {
+            commands.subList(0, count).clear();
+        }
         if (count > USUAL_COMMANDS) {
             commands.trimToSize();
         }

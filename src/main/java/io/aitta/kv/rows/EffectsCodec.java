@@ -92,26 +92,31 @@ public final class EffectsCodec {
 
     /**
      * Decodes only the timestamp and the published pub/sub messages of an entry, which is cheap enough for every entry
-     * that is applied. The result does not refer to {@code entry}.
+     * that is applied. The result is empty if the entry has no messages, and does not refer to {@code entry}.
      *
      * @throws IllegalArgumentException if the bytes are not an entry
      */
     public static Effects decodePublished(byte[] entry) {
-        var effects = Effects.newBuilder();
+        long timestampMillis = 0;
+        Published published = null;
         var in = CodedInputStream.newInstance(entry);
         try {
             for (int tag; (tag = in.readTag()) != 0; ) {
                 switch (WireFormat.getTagFieldNumber(tag)) {
-                    case Effects.TIMESTAMP_MILLIS_FIELD_NUMBER -> effects.setTimestampMillis(in.readInt64());
-                    case Effects.PUBLISHED_FIELD_NUMBER ->
-                        effects.setPublished(Published.parseFrom(in.readByteBuffer()));
+                    case Effects.TIMESTAMP_MILLIS_FIELD_NUMBER -> timestampMillis = in.readInt64();
+                    case Effects.PUBLISHED_FIELD_NUMBER -> published = Published.parseFrom(in.readByteBuffer());
                     default -> in.skipField(tag);
                 }
             }
         } catch (IOException e) {
             throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
         }
-        return effects.build();
+        return published == null
+                ? Effects.getDefaultInstance()
+                : Effects.newBuilder()
+                        .setTimestampMillis(timestampMillis)
+                        .setPublished(published)
+                        .build();
     }
 
     /** The changes in an entry as watchers see them, without replica-internal data. */

@@ -325,7 +325,8 @@ class PartitionProposer implements Proposer {
 
     @Override
     public void onStatus(Status status) {
-        if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
+        if (evaluator != null
+                && (status.role() != Status.Role.PRIMARY || !status.term().equals(term))) {
             discardEvaluator();
         }
         if (isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {

@@ -132,7 +132,7 @@ public final class RaftTransport {
         if (!confirmer.maySend(partition)) {
             return;
         }
-        outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
+        outbox.computeIfAbsent(to, node -> new ArrayList<>(2)).add(new Envelope(partition, message));
         Round.atEnd(flush);
     }
 
@@ -154,12 +154,12 @@ public final class RaftTransport {
         }
     }
 
+    /** @param envelopes must not change any more */
     private void sendBatch(NodeId to, List<Envelope> envelopes, @Nullable ReadProbe probe) {
         long nanos = clock.nanos();
         long echo = roundTrips.echoFor(to, nanos);
         var space = disks.of(self);
-        network.accept(
-                to, new MessageBatch(self, to, clock.reading(), nanos, echo, space, List.copyOf(envelopes), probe));
+        network.accept(to, new MessageBatch(self, to, clock.reading(), nanos, echo, space, envelopes, probe));
     }
 
     /** Delivers a batch from another node to the local replicas. */

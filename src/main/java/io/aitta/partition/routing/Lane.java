@@ -460,6 +460,13 @@ final class Lane {
 
     /** Completes the writes whose deadlines have passed, and ends a pause and the holds that have timed out. */
     void sweep() {
+        if (!isIdle()) {
+            expireAndResume();
+        }
+        Invariant.check(!isIdle() || open.isEmpty(), "a write has left its lane without a response");
+    }
+
+    private void expireAndResume() {
         long now = table.node.clock.nanos();
         queue.forEach(write -> deadlines.expire(write, now));
         queue.removeAll(write -> !write.isNeeded());
@@ -474,7 +481,6 @@ final class Lane {
             pausedFor = null;
             table.markReady(this);
         }
-        Invariant.check(!isIdle() || open.isEmpty(), "a write has left its lane without a response");
     }
 
     /** Whether {@link #sweep} has nothing to do until the lane is changed. */

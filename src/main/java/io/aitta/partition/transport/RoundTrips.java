@@ -2,6 +2,7 @@ package io.aitta.partition.transport;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -110,12 +111,12 @@ public final class RoundTrips {
 
     /** The round-trip time to the nearest majority of the voters; 0 if there are no voters. */
     public long nanosToMajority(List<NodeId> voters) {
-        return voters.stream()
-                .mapToLong(this::nanosTo)
-                .sorted()
-                .skip(voters.size() / 2)
-                .findFirst()
-                .orElse(0);
+        long[] nanos = new long[voters.size()];
+        for (int i = 0; i < nanos.length; i++) {
+            nanos[i] = nanosTo(voters.get(i));
+        }
+        Arrays.sort(nanos);
+        return nanos.length == 0 ? 0 : nanos[nanos.length / 2];
     }
 
     /** Forgets the nodes that have left the cluster. */

@@ -25,8 +25,8 @@ public final class SegmentJournalPlugin extends AsyncWriteJournal {
 
     @Override
     public Future<Iterable<Optional<Exception>>> doAsyncWriteMessages(Iterable<AtomicWrite> writes) {
-        var rows = new ArrayList<EventRow>();
-        var rejections = new ArrayList<Optional<Exception>>();
+        var rows = new ArrayList<EventRow>(1);
+        var rejections = new ArrayList<Optional<Exception>>(1);
         for (var write : writes) {
             try {
                 rows.addAll(encode(write));
@@ -42,7 +42,7 @@ public final class SegmentJournalPlugin extends AsyncWriteJournal {
     }
 
     private List<EventRow> encode(AtomicWrite write) {
-        var rows = new ArrayList<EventRow>();
+        var rows = new ArrayList<EventRow>(write.size());
         long now = System.currentTimeMillis();
         for (var event : CollectionConverters.asJava(write.payload())) {
             if (event.payload() instanceof Tagged || event.metadata().isDefined()) {

@@ -139,8 +139,8 @@ class TurnCostTest {
             IntStream.range(0, JOBS)
                     .forEach(i -> world.time.after(
                             23 * MILLI * i, () -> each.process().orElseThrow().write(write, TIMEOUT, replies::add)));
+            world.until(world.now() + SECONDS.toNanos(3));
         }
-        world.until(world.now() + SECONDS.toNanos(3));
 
         assertThat(replies).hasSize(3 * JOBS).hasOnlyElementsOfType(WriteReply.Done.class);
         var counters = world.nodes().stream()

@@ -83,13 +83,13 @@ class LoneRequestCostTest {
 
         @Test
         void aWriteAtThePrimary() throws Exception {
-            costAt(true, SET, "+OK\r\n").assertWithin(new Cost(8, 21, 90_000));
+            costAt(true, SET, "+OK\r\n").assertWithin(new Cost(8, 21, 84_000));
         }
 
         /** An event loop waits in its selector, so its wake-ups count as I/O calls. A read without handoffs has met no actor. */
         @Test
         void aForwardedWriteAndRead() throws Exception {
-            costAt(false, SET, "+OK\r\n").assertWithin(new Cost(8, 33, 105_000));
+            costAt(false, SET, "+OK\r\n").assertWithin(new Cost(8, 33, 96_000));
             costAt(false, GET, "$100\r\n" + VALUE + "\r\n").assertWithin(new Cost(0, 11, 18_000));
         }
 

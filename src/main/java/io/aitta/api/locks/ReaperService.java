@@ -158,8 +158,9 @@ public final class ReaperService {
     /** Adds the rest of a selection to {@code rows}. */
     private CompletionStage<List<Row>> scan(
             PartitionId partition, Selection keys, ReadLevel level, @Nullable ByteString after, List<Row> rows) {
-        var query =
-                new ScanQuery(keys, null, after, PAGE_ROWS, PAGE_BYTES, false, "", true, false, ScanQuery.Keep.ALWAYS);
+        var query = ScanQuery.of(keys, ScanQuery.Content.VALUES, PAGE_ROWS, PAGE_BYTES)
+                .withAfter(after)
+                .withRelaxed(true);
         return service.partitions()
                 .scan(partition, query, level, System.nanoTime() + DEADLINE.toNanos())
                 .thenCompose(reply -> {

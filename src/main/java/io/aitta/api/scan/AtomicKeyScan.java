@@ -100,17 +100,9 @@ public final class AtomicKeyScan {
     }
 
     private ScanQuery query(Share share, @Nullable ByteString after, int rows, String snapshot) {
-        return new ScanQuery(
-                new Selection(span, share.slots(), false),
-                null,
-                after,
-                rows,
-                pageBytes,
-                true,
-                snapshot,
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        return ScanQuery.of(new Selection(span, share.slots(), false), ScanQuery.Content.KEYS, rows, pageBytes)
+                .withAfter(after)
+                .withSnapshot(snapshot);
     }
 
     /** Releases the snapshots that are still open. */

@@ -193,7 +193,7 @@ public final class SlotReader {
      */
     public CompletionStage<Optional<ByteString>> randomKey(int bucket, long deadlineNanos) {
         var selection = Selection.fromRandomKeyOf(bucket);
-        var query = new ScanQuery(selection, null, null, 1, 1, true, "", false, false, ScanQuery.Keep.NEVER);
+        var query = ScanQuery.of(selection, ScanQuery.Content.KEYS, 1, 1).withKeep(ScanQuery.Keep.NEVER);
         var found = new AtomicReference<ByteString>();
         Attempt seek = share -> scan(share.partition, query, deadlineNanos).thenApply(page -> {
             if (page != null) {

@@ -167,17 +167,16 @@ public final class TableScan {
 
     private ScanQuery query(Share share, Cursor from, int maxRows, int maxBytes, Keep keep) {
         var selection = new Selection(range.span(), share.slots(), mode);
-        return new ScanQuery(
-                selection,
-                range.tag(),
-                from.after(),
-                maxRows,
-                maxBytes,
-                options.getKeysOnly(),
-                from.snapshot(),
-                options.getRelaxed(),
-                false,
-                keep);
+        return ScanQuery.of(
+                        selection,
+                        options.getKeysOnly() ? ScanQuery.Content.KEYS : ScanQuery.Content.VALUES,
+                        maxRows,
+                        maxBytes)
+                .withTag(range.tag())
+                .withAfter(from.after())
+                .withSnapshot(from.snapshot())
+                .withRelaxed(options.getRelaxed())
+                .withKeep(keep);
     }
 
     private synchronized Keep keep() {

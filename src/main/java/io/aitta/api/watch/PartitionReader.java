@@ -363,17 +363,9 @@ final class PartitionReader {
         if (needsBarrier) {
             return barrier().pass().thenAccept(this::setNewestTurn).thenCompose(passed -> scan());
         }
-        var query = new ScanQuery(
-                selection,
-                null,
-                next,
-                RECORD_ROWS,
-                recordBytes(),
-                false,
-                snapshot(),
-                false,
-                true,
-                ScanQuery.Keep.ALWAYS);
+        var query = ScanQuery.of(selection, ScanQuery.Content.EVERYTHING, RECORD_ROWS, recordBytes())
+                .withAfter(next)
+                .withSnapshot(snapshot());
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenCompose(reply -> {

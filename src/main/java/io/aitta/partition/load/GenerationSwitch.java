@@ -140,17 +140,8 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
 
     /** A page may be empty although more rows follow, if many keys have expired. */
     private CompletionStage<Void> requireEmpty(PartitionInfo old, @Nullable ByteString after, LoadCalls calls) {
-        var query = new ScanQuery(
-                new Selection(KeySpan.ALL, old.slots(), false),
-                null,
-                after,
-                1,
-                1,
-                true,
-                "",
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        var query = ScanQuery.of(new Selection(KeySpan.ALL, old.slots(), false), ScanQuery.Content.KEYS, 1, 1)
+                .withAfter(after);
         return node.partitions()
                 .scan(old.id(), query, ReadLevel.STRONG, calls.deadlineNanos())
                 .thenCompose(reply -> {

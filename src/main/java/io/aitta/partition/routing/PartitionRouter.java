@@ -243,7 +243,7 @@ public final class PartitionRouter implements PartitionAccess {
                 .thenCompose(reply -> query.relaxed()
                                 && reply instanceof Rejection rejection
                                 && rejection.reason() == ErrorReason.SCAN_EXPIRED
-                        ? bulkRead(partition, query.withNewSnapshot(), level, deadlineNanos)
+                        ? bulkRead(partition, query.withSnapshot(""), level, deadlineNanos)
                         : CompletableFuture.completedFuture(reply))
                 .thenApply(ScanReply.class::cast);
     }

@@ -222,7 +222,7 @@ class ScanAcrossSplitsTest {
 
         @Override
         public CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadline) {
-            return serve(partition, losesSnapshots ? query.withNewSnapshot() : query, deadline)
+            return serve(partition, losesSnapshots ? query.withSnapshot("") : query, deadline)
                     .thenApply(ScanReply.class::cast);
         }
 

@@ -207,7 +207,7 @@ final class ShellExpiry {
         var key = ByteString.copyFromUtf8(item.key);
         int bucket = KeyHash.bucketOf(key.toByteArray());
         var selection = new Selection(KeySpan.ofKey(key), SlotRange.ofBuckets(bucket, bucket), false);
-        var query = new ScanQuery(selection, null, null, 10, 1 << 10, true, "", false, false, ScanQuery.Keep.ALWAYS);
+        var query = ScanQuery.of(selection, ScanQuery.Content.KEYS, 10, 1 << 10);
         var process = node.process().orElseThrow();
         process.router
                 .scan(node.ownerOf(item.key), query, ReadLevel.STRONG, process.deadline(DEADLINE))

@@ -210,8 +210,7 @@ final class SnapshotReader implements ShellRanges.Client {
         var keys = KEYS.stream().filter(key -> slots.contains(slotOf(key))).toList();
         if (keys.isEmpty() || world.chance(0.5)) {
             var selection = new Selection(KeySpan.ofPrefix(copyFromUtf8(ROOT)), slots, false);
-            var query =
-                    new ScanQuery(selection, null, null, 100, 1 << 16, false, "", false, false, ScanQuery.Keep.ALWAYS);
+            var query = ScanQuery.of(selection, ScanQuery.Content.VALUES, 100, 1 << 16);
             return process.router
                     .scan(part.partition, query, level, process.deadline(DEADLINE))
                     .thenApply(reply -> switch (reply) {

@@ -649,28 +649,11 @@ class PartitionRouterTest {
     void aScanWhoseNodeIsLostExpiresOrContinuesElsewhereIfItIsRelaxed() {
         placements.primary = Optional.of(N3);
         long deadline = System.nanoTime() + LONG.toNanos();
-        var strict = new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(),
-                null,
-                null,
-                1,
-                1,
-                false,
-                "n2/7",
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS);
-        var relaxed = new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(),
-                null,
-                null,
-                1,
-                1,
-                false,
-                "n2/8",
-                true,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        var strict = ScanQuery.of(Selection.of(KeySpan.ALL).inKeyOrder(), ScanQuery.Content.VALUES, 1, 1)
+                .withSnapshot("n2/7");
+        var relaxed = ScanQuery.of(Selection.of(KeySpan.ALL).inKeyOrder(), ScanQuery.Content.VALUES, 1, 1)
+                .withSnapshot("n2/8")
+                .withRelaxed(true);
         var response = router.scan(PARTITION, strict, ReadLevel.STRONG, deadline);
         router.scan(PARTITION, relaxed, ReadLevel.STRONG, deadline);
         remote.get(N2).receiveSeveralMessages(2, LONG);
@@ -679,7 +662,7 @@ class PartitionRouterTest {
 
         assertThat(response).succeedsWithin(LONG).isEqualTo(SnapshotId.expired(PARTITION, "n2/7"));
         assertThat(remote.get(N3).expectMessageClass(Replica.Read.class, LONG).query())
-                .isEqualTo(relaxed.withNewSnapshot());
+                .isEqualTo(relaxed.withSnapshot(""));
     }
 
     private static Replica.ReadValues valuesOf(Replica.Read read, long index, boolean strong) {

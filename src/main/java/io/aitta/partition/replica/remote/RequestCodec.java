@@ -181,17 +181,19 @@ public final class RequestCodec {
     }
 
     private static ScanQuery decode(Read.Scan scan) {
-        return new ScanQuery(
-                decode(scan.getSelection()),
-                scan.hasTag() ? scan.getTag() : null,
-                scan.hasAfter() ? scan.getAfter() : null,
-                scan.getMaxRows(),
-                scan.getMaxBytes(),
-                scan.getKeysOnly(),
-                scan.getSnapshot(),
-                scan.getRelaxed(),
-                scan.getEverything(),
-                scan.getIsNotKept() ? Keep.NEVER : scan.getIsNotKeptIfFull() ? Keep.UNLESS_FULL : Keep.ALWAYS);
+        return ScanQuery.of(
+                        decode(scan.getSelection()),
+                        scan.getEverything()
+                                ? ScanQuery.Content.EVERYTHING
+                                : scan.getKeysOnly() ? ScanQuery.Content.KEYS : ScanQuery.Content.VALUES,
+                        scan.getMaxRows(),
+                        scan.getMaxBytes())
+                .withTag(scan.hasTag() ? scan.getTag() : null)
+                .withAfter(scan.hasAfter() ? scan.getAfter() : null)
+                .withSnapshot(scan.getSnapshot())
+                .withRelaxed(scan.getRelaxed())
+                .withKeep(
+                        scan.getIsNotKept() ? Keep.NEVER : scan.getIsNotKeptIfFull() ? Keep.UNLESS_FULL : Keep.ALWAYS);
     }
 
     private static Read.Selection.Builder encode(Selection selection) {

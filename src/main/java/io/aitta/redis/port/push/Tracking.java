@@ -188,7 +188,7 @@ public final class Tracking {
         }
         // A strong scan waits for the locks. One key is enough.
         var all = new Selection(KeySpan.ALL, routing.table(partition.table()).slotsOf(partition.partition()), false);
-        var firstKey = new ScanQuery(all, null, null, 1, 1, true, "", true, false, ScanQuery.Keep.ALWAYS);
+        var firstKey = ScanQuery.of(all, ScanQuery.Content.KEYS, 1, 1).withRelaxed(true);
         return node.partitions()
                 .scan(partition, firstKey, ReadLevel.STRONG, System.nanoTime() + MAX_LAG.toNanos())
                 .thenApply(reply -> {

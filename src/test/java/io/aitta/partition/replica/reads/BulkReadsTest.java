@@ -140,17 +140,8 @@ class BulkReadsTest {
         for (var key : List.of("a", "b{t}", "c{u}", "{t}d", "{t")) {
             set(key, "1");
         }
-        var tagged = page(new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(),
-                utf8("t"),
-                null,
-                10,
-                1_000,
-                true,
-                "",
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS));
+        var tagged = page(ScanQuery.of(Selection.of(KeySpan.ALL).inKeyOrder(), ScanQuery.Content.KEYS, 10, 1_000)
+                .withTag(utf8("t")));
         assertThat(keys(tagged)).containsExactly("b{t}", "{t}d");
         assertThat(tagged.rows().rows().get(0).value().bytes()).isEmpty();
         assertThat(keys(page(query(new KeySpan(utf8("b"), utf8("d")), null, 10, "", false))))
@@ -385,17 +376,10 @@ class BulkReadsTest {
     }
 
     private static ScanQuery query(KeySpan span, ByteString after, int maxRows, String snapshot, boolean relaxed) {
-        return new ScanQuery(
-                Selection.of(span).inKeyOrder(),
-                null,
-                after,
-                maxRows,
-                1_000_000,
-                false,
-                snapshot,
-                relaxed,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        return ScanQuery.of(Selection.of(span).inKeyOrder(), ScanQuery.Content.VALUES, maxRows, 1_000_000)
+                .withAfter(after)
+                .withSnapshot(snapshot)
+                .withRelaxed(relaxed);
     }
 
     private ScanReply.Page page(ScanQuery query) {

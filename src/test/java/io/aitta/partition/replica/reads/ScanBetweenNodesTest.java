@@ -136,17 +136,8 @@ class ScanBetweenNodesTest {
         assertThat(rest.index()).isEqualTo(first.index());
         assertThat(rest.rows().next()).isNull();
         assertThat(keys(page(query))).as("the last page once more").containsExactly("b{t}", "c");
-        var tagged = new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(),
-                utf8("t"),
-                null,
-                10,
-                1_000,
-                true,
-                "",
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        var tagged = ScanQuery.of(Selection.of(KeySpan.ALL).inKeyOrder(), ScanQuery.Content.KEYS, 10, 1_000)
+                .withTag(utf8("t"));
         assertThat(keys(page(tagged))).containsExactly("b{t}");
     }
 
@@ -200,17 +191,10 @@ class ScanBetweenNodesTest {
     }
 
     private static ScanQuery query(ByteString after, int maxRows, String snapshot) {
-        return new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(),
-                null,
-                after,
-                maxRows,
-                Integer.MAX_VALUE,
-                false,
-                snapshot,
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        return ScanQuery.of(
+                        Selection.of(KeySpan.ALL).inKeyOrder(), ScanQuery.Content.VALUES, maxRows, Integer.MAX_VALUE)
+                .withAfter(after)
+                .withSnapshot(snapshot);
     }
 
     private static ScanReply.Page page(ScanQuery query) {

@@ -65,17 +65,7 @@ class ScanFailoverTest extends LiveGroup {
     }
 
     private static void assertScans(LiveNode node) {
-        var all = new ScanQuery(
-                Selection.of(KeySpan.ALL).inKeyOrder(),
-                null,
-                null,
-                10,
-                1_000,
-                false,
-                "",
-                false,
-                false,
-                ScanQuery.Keep.ALWAYS);
+        var all = ScanQuery.of(Selection.of(KeySpan.ALL).inKeyOrder(), ScanQuery.Content.VALUES, 10, 1_000);
         for (var level : List.of(ReadLevel.STRONG, ReadLevel.EVENTUAL, new ReadLevel.Session(1))) {
             var response = node.router.scan(P, all, level, System.nanoTime() + TimeUnit.SECONDS.toNanos(20));
             assertThat(response.toCompletableFuture().join())

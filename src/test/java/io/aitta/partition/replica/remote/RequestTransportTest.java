@@ -100,33 +100,16 @@ class RequestTransportTest {
         }
         var span = new KeySpan(utf8("a"), ByteString.EMPTY);
         for (var query : List.of(
-                new ScanQuery(
-                        Selection.of(span).inKeyOrder(),
-                        null,
-                        utf8("b"),
-                        7,
-                        8,
-                        true,
-                        "n1/9",
-                        false,
-                        true,
-                        ScanQuery.Keep.ALWAYS),
-                new ScanQuery(
-                        new Selection(span, new SlotRange(64, 127), false),
-                        utf8(""),
-                        null,
-                        7,
-                        8,
-                        false,
-                        "",
-                        true,
-                        false,
-                        ScanQuery.Keep.ALWAYS),
+                ScanQuery.of(Selection.of(span).inKeyOrder(), ScanQuery.Content.EVERYTHING, 7, 8)
+                        .withAfter(utf8("b"))
+                        .withSnapshot("n1/9"),
+                ScanQuery.of(new Selection(span, new SlotRange(64, 127), false), ScanQuery.Content.VALUES, 7, 8)
+                        .withTag(utf8(""))
+                        .withRelaxed(true),
                 new Query.Changes(Query.Changes.INDEX_ONLY, span, 6, true),
-                new ScanQuery(
-                        Selection.fromRandomKeyOf(7), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.ALWAYS),
-                new ScanQuery(Selection.of(span), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.NEVER),
-                new ScanQuery(Selection.of(span), null, null, 1, 1, true, "", false, false, ScanQuery.Keep.UNLESS_FULL),
+                ScanQuery.of(Selection.fromRandomKeyOf(7), ScanQuery.Content.KEYS, 1, 1),
+                ScanQuery.of(Selection.of(span), ScanQuery.Content.KEYS, 1, 1).withKeep(ScanQuery.Keep.NEVER),
+                ScanQuery.of(Selection.of(span), ScanQuery.Content.KEYS, 1, 1).withKeep(ScanQuery.Keep.UNLESS_FULL),
                 new Query.Count(Selection.of(span)),
                 new Query.Count(Selection.of(span).sizingElements()),
                 new Query.Count(new Selection(span, SlotRange.ALL, Selection.Mode.DESCENDING)),

@@ -8,7 +8,7 @@ import io.aitta.node.RebuildCheck.Verdict;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.requests.Placements;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -16,7 +16,7 @@ import io.aitta.partition.agent.TestReports;
 import io.aitta.partition.replica.FakePlacements;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Participation;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.Role;

@@ -22,7 +22,7 @@ import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
 import io.aitta.partition.replica.snapshot.SnapshotReceivers;
 import io.aitta.partition.replica.snapshot.SnapshotSource;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.record.v1.SealLevel;

@@ -9,10 +9,10 @@ import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.MessageBatch.Envelope;
-import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.PeerNetwork;
 import io.aitta.partition.transport.RoundTrips;
 import io.aitta.platform.health.HealthMonitor;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.raft.Input;
 import io.aitta.raft.Jitter;
 import io.aitta.raft.PeerMessage;
@@ -169,7 +169,7 @@ public final class RaftTransport {
             return;
         }
         roundTrips.heard(batch, clock.nanos());
-        clock.heard(batch);
+        clock.heard(batch.from(), batch.clocks(), batch.echoNanos());
         disks.heard(batch.from(), batch.space());
         Round.run(() -> {
             if (batch.probe() != null) {

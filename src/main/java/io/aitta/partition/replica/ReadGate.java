@@ -26,7 +26,7 @@ import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.ScanQuery;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;

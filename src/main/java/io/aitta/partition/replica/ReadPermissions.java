@@ -5,7 +5,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.ReadLevel;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReadBugs;

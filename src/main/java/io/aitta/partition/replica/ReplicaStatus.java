@@ -1,6 +1,6 @@
 package io.aitta.partition.replica;
 
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.raft.Status;
 
 /**

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.Pipelining;
 import io.aitta.kv.WriteDelay;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.SessionStamp;
 import java.util.ArrayList;
 import java.util.Iterator;

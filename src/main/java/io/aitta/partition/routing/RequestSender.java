@@ -14,7 +14,7 @@ import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.replica.requests.WriteReply;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;

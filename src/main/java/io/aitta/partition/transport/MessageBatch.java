@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.raft.Entry;
 import io.aitta.raft.PeerMessage;
 import io.aitta.raft.ReadProbe;

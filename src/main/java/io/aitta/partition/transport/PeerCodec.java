@@ -6,6 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.health.Fault;
 import io.aitta.platform.health.Heartbeat;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.Append;
 import io.aitta.proto.record.v1.AppendReply;
 import io.aitta.proto.record.v1.PeerBatchRecord;

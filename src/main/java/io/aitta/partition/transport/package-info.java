@@ -33,7 +33,6 @@
  *       {@code ChannelMemory}, {@code SendQueues}.
  *   <li>Which connections a port keeps: {@code ConnectionGate}. Which frames the cluster port accepts: {@code ClusterFrames}.
  *   <li>How far away another node is: {@code RoundTrips}.
- *   <li>The time by which keys expire: {@code NodeClock}, {@code Evaluator}.
  * </ul>
  */
 package io.aitta.partition.transport;

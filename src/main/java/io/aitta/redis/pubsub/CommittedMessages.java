@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.partition.replica.PublicationHandler;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.PartitionPublished;
 import io.aitta.proto.record.v1.Publication;

@@ -3,8 +3,8 @@ package io.aitta.redis.pubsub;
 import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.transport.DataTransport;
-import io.aitta.partition.transport.NodeClock;
 import io.aitta.platform.health.ClusterHealth;
+import io.aitta.platform.time.NodeClock;
 import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.ActorSystem;
 

@@ -19,7 +19,7 @@ import io.aitta.partition.replica.requests.Response;
 import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WritePolicy;
 import io.aitta.partition.replica.requests.WriteReply;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;

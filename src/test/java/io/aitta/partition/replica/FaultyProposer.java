@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.rows.EffectsCodec;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.Invariant;
 import io.aitta.partition.replica.requests.ReadLevel;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.storage.rocksdb.StoreException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;

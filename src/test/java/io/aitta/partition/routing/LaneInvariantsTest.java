@@ -17,7 +17,7 @@ import io.aitta.partition.replica.requests.Write;
 import io.aitta.partition.replica.requests.WritePolicy;
 import io.aitta.partition.replica.requests.WriteReply;
 import io.aitta.partition.replica.resources.ReplicaCounters;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Waiting;

@@ -23,7 +23,7 @@ import io.aitta.partition.routing.LaneLedger.Call;
 import io.aitta.partition.routing.LaneLedger.Item;
 import io.aitta.partition.routing.LaneLedger.Kind;
 import io.aitta.partition.routing.LaneLedger.Tag;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;

@@ -9,6 +9,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.health.Fault;
 import io.aitta.platform.health.Heartbeat;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.PeerMessage;

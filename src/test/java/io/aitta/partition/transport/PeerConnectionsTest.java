@@ -19,6 +19,7 @@ import io.aitta.platform.health.HealthMonitor;
 import io.aitta.platform.health.Heartbeat;
 import io.aitta.platform.security.NodeTls;
 import io.aitta.platform.security.TestCa;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.raft.Command;

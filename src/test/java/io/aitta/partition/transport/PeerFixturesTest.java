@@ -15,6 +15,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.platform.config.CborMessage;
 import io.aitta.platform.health.Heartbeat;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.DataProto;
 import io.aitta.proto.record.v1.LeaseOperation;
 import io.aitta.proto.record.v1.NodeReport;

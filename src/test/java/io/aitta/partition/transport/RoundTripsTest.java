@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.List;
 import org.junit.jupiter.api.Test;

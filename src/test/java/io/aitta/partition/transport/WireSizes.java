@@ -3,6 +3,7 @@ package io.aitta.partition.transport;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.platform.health.Heartbeat;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.List;
 import java.util.function.Supplier;

@@ -7,7 +7,7 @@ import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaActor;
 import io.aitta.partition.replica.ReplicaLog;
 import io.aitta.partition.replica.ReplicaRoutes;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;

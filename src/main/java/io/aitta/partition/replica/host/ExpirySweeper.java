@@ -14,7 +14,7 @@ import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.requests.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.WriteReply;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.StoreException;

@@ -13,7 +13,7 @@ import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.Rejection;
 import io.aitta.partition.transport.DataTransport;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaResponse;

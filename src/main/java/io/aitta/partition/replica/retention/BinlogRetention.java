@@ -7,7 +7,7 @@ import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;

@@ -7,7 +7,7 @@ import io.aitta.partition.replica.retention.CatchUpPolicy.Decision;
 import io.aitta.partition.replica.retention.CatchUpPolicy.Id;
 import io.aitta.partition.replica.retention.CatchUpPolicy.Receiver;
 import io.aitta.partition.replica.retention.CatchUpPolicy.State;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.CatchUpReport;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.History;

@@ -4,7 +4,7 @@ import com.google.common.collect.Maps;
 import io.aitta.common.HeapShare;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;

@@ -1,6 +1,6 @@
 package io.aitta.partition.replica.retention;
 
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import java.time.Duration;
 
 /**

@@ -1,7 +1,7 @@
 package io.aitta.partition.replica.snapshot;
 
 import io.aitta.partition.replica.resources.ReplicaCounters;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Entry;

@@ -14,7 +14,7 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.requests.BulkReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.requests.ReadLevel;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.redis.commands.RedisException;
 import io.aitta.redis.search.lucene.LuceneFiles;
 import io.aitta.redis.search.schema.IndexCommands;

@@ -2,7 +2,7 @@ package io.aitta.partition.replica.retention;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.partition.replica.resources.ReplicaCounters;
-import io.aitta.partition.transport.NodeClock;
 import io.aitta.platform.config.ConfigException;
 import io.aitta.platform.config.TestSettings;
+import io.aitta.platform.time.NodeClock;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 

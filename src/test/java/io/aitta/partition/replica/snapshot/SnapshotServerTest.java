@@ -21,7 +21,7 @@ import io.aitta.partition.replica.snapshot.SnapshotServer.Position.AfterRequest;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position.AfterRow;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
 import io.aitta.partition.replica.snapshot.SnapshotServer.RetryLater;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Status;

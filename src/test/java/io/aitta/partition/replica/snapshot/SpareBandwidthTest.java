@@ -6,7 +6,7 @@ import static io.aitta.partition.replica.snapshot.SpareBandwidth.MIN_BYTES_PER_S
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.partition.replica.resources.ReplicaCounters;
-import io.aitta.partition.transport.NodeClock;
+import io.aitta.platform.time.NodeClock;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import org.junit.jupiter.api.Test;

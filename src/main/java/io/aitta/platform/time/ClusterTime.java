@@ -1,4 +1,4 @@
-package io.aitta.partition.transport;
+package io.aitta.platform.time;
 
 import io.aitta.common.NodeId;
 import java.time.Duration;

@@ -1,4 +1,4 @@
-package io.aitta.partition.transport;
+package io.aitta.platform.time;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
@@ -190,21 +190,25 @@ public final class NodeClock {
         }
     }
 
-    /** Takes the clocks from another node's batch, unless the batch may have been on its way for long. */
-    public synchronized void heard(MessageBatch batch) {
+    /**
+     * Takes the clocks from another node's batch of messages, unless the batch may have been on its way for long.
+     *
+     * @param echoNanos a time of this node's {@link #nanos} before the batch was sent; 0 if the sender knows none
+     */
+    public synchronized void heard(NodeId from, Reading clocks, long echoNanos) {
         long wallOffset = current().wallOffset();
         long nowNanos = nanos();
         // The round trip that ends with this batch bounds its delay.
-        long delayMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - batch.echoNanos());
-        if (batch.echoNanos() == 0 || delayMillis < -JUMP_MILLIS || delayMillis > ClusterTime.STEP_MILLIS) {
+        long delayMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - echoNanos);
+        if (echoNanos == 0 || delayMillis < -JUMP_MILLIS || delayMillis > ClusterTime.STEP_MILLIS) {
             return;
         }
         long now = TimeUnit.NANOSECONDS.toMillis(nowNanos);
-        long wall = batch.clocks().wallMillis() - now;
-        long confirmedMillis = batch.clocks().confirmedMillis();
+        long wall = clocks.wallMillis() - now;
+        long confirmedMillis = clocks.confirmedMillis();
         Long confirmed = confirmedMillis == 0 ? null : confirmedMillis - now;
         // A review sorts the clocks of all nodes, and this method runs for every batch.
-        if (time.heard(batch.from(), wall, confirmed, Math.max(0, delayMillis), wallOffset, now)) {
+        if (time.heard(from, wall, confirmed, Math.max(0, delayMillis), wallOffset, now)) {
             review();
         }
         if (!time.missesPeers()) {

@@ -1,9 +1,8 @@
-package io.aitta.partition.transport;
+package io.aitta.platform.time;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -14,6 +13,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The clocks of a cluster whose nodes exchange a batch each second, in virtual time. */
 class NodeClockTest {
+    private record Batch(NodeId from, NodeClock.Reading clocks, long echoNanos) {
+        void arriveAt(NodeClock clock) {
+            clock.heard(from, clocks, echoNanos);
+        }
+    }
+
     private static final long HOUR = 3_600_000;
     private static final long DAY = 24 * HOUR;
     private static final long STEP_DELAY = NodeClock.STEP_DELAY.toMillis();
@@ -40,9 +45,9 @@ class NodeClockTest {
             return (now - stoodStill) * 1_000_000;
         }
 
-        MessageBatch batchFor(Machine to) {
+        Batch batchFor(Machine to) {
             var clocks = isOldRelease ? new NodeClock.Reading(now + wrongBy, 0) : clock.reading();
-            return new MessageBatch(id, to.id, clocks, nanos(), to.nanos(), DiskSpace.ENOUGH, List.of());
+            return new Batch(id, clocks, to.nanos());
         }
 
         long error() {
@@ -71,7 +76,9 @@ class NodeClockTest {
             now += 1_000;
             for (var to : running()) {
                 to.clock.millis();
-                running().stream().filter(from -> from != to).forEach(from -> to.clock.heard(from.batchFor(to)));
+                running().stream()
+                        .filter(from -> from != to)
+                        .forEach(from -> from.batchFor(to).arriveAt(to.clock));
             }
         }
     }
@@ -261,13 +268,13 @@ class NodeClockTest {
     void batchesThatWaitedWhileTheProcessWasStoppedDoNotSetTheTimeBack() {
         var n2 = add();
         startAll();
-        var waiting = new ArrayList<MessageBatch>();
+        var waiting = new ArrayList<Batch>();
         for (int second = 0; second < 60; second++) {
             waiting.add(n2.batchFor(n1));
             now += 1_000;
         }
         for (var batch : waiting) {
-            n1.clock.heard(batch);
+            batch.arriveAt(n1.clock);
             assertThat(n1.error()).isZero();
             assertThat(n1.clock.doubtMillis()).isZero();
         }

@@ -84,6 +84,10 @@ public final class SnapshotService {
         this.checks = checks;
     }
 
+    Routing routing() {
+        return routing;
+    }
+
     public CompletionStage<TakeSnapshotResponse> take(TakeSnapshotRequest request, Call call) {
         TableRoutes table = tableOf(request);
         SlotRange slots = slotsOf(request, table);

@@ -68,6 +68,9 @@ public final class SnapshotService {
     private static final int REQUEST_BYTES = 16;
     private static final int ATTEMPT_BYTES = 8;
 
+    /** A longer name is made up, and must not stay in memory after its call. */
+    private static final int MAX_NAME_BYTES = 64;
+
     private record Part(WatchPosition position, long timeMillis) {}
 
     private final PartitionAccess partitions;
@@ -278,9 +281,11 @@ public final class SnapshotService {
         Pin close = renews(table) && name.size() >= REQUEST_BYTES
                 ? Pins.closingAll(name.substring(0, REQUEST_BYTES))
                 : Pins.closing(name);
-        return closes.offer(new PendingCloses.Close(partitionsOf(snapshot), close))
-                ? CompletableFuture.completedFuture(List.of())
-                : sendToEach(partitionsOf(snapshot), Pins.close(close), call.deadlineNanos());
+        if (name.size() > MAX_NAME_BYTES || !closes.offer(new PendingCloses.Close(partitionsOf(snapshot), close))) {
+            return sendToEach(partitionsOf(snapshot), Pins.close(close), call.deadlineNanos());
+        }
+        partitions.closing(table.id(0), name);
+        return CompletableFuture.completedFuture(List.of());
     }
 
     /** Returns whether each partition has logged the close, or is gone. */

@@ -284,6 +284,11 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
+    public void closing(PartitionId anyOfTable, ByteString snapshot) {
+        snapshotReads.closing(anyOfTable, snapshot);
+    }
+
+    @Override
     public CompletionStage<PinnedReply> pinned(PartitionId partition, ByteString name, long index, long deadlineNanos) {
         var query = new Query.AtSnapshot(name, index, 0, new Query.Keys(List.of()));
         var read = new PendingRequest.BulkRead(partition, clock.nanos(), deadlineNanos, query, ReadLevel.STRONG);

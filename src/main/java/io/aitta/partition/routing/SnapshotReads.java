@@ -1,5 +1,8 @@
 package io.aitta.partition.routing;
 
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -18,10 +21,32 @@ import java.util.stream.Stream;
  * Finds a replica for a read at a snapshot of a table. Any replica that has pinned the snapshot may serve the read, but one that has
  * restarted or was added since has not. So the replicas are asked in turn, beginning with this node's own. Thread-safe.
  */
-record SnapshotReads(ReplicaChooser chooser, Sender sender) {
+final class SnapshotReads {
+    /** More than a node has unfinished closes. */
+    private static final int REMEMBERED_CLOSES = 1_000;
+
     @FunctionalInterface
     interface Sender {
         CompletionStage<BulkReply> send(PartitionId partition, Query query, NodeId node, long deadlineNanos);
+    }
+
+    private record Snapshot(PartitionId firstOfTable, ByteString name) {}
+
+    private final ReplicaChooser chooser;
+    private final Sender sender;
+    private final Cache<Snapshot, Boolean> closed = CacheBuilder.newBuilder()
+            .concurrencyLevel(1)
+            .maximumSize(REMEMBERED_CLOSES)
+            .build();
+
+    SnapshotReads(ReplicaChooser chooser, Sender sender) {
+        this.chooser = chooser;
+        this.sender = sender;
+    }
+
+    /** See {@link io.aitta.partition.replica.requests.PartitionAccess#closing}. */
+    void closing(PartitionId anyOfTable, ByteString name) {
+        closed.put(new Snapshot(anyOfTable.sibling(0), name), true);
     }
 
     /**
@@ -30,7 +55,10 @@ record SnapshotReads(ReplicaChooser chooser, Sender sender) {
      */
     CompletionStage<BulkReply> read(
             PartitionId current, Query query, SlotRange slots, ReadLevel.Pinned level, long deadlineNanos) {
-        if (!level.slots().contains(slots)) {
+        if (closed.getIfPresent(new Snapshot(current.sibling(0), level.name())) != null) {
+            return CompletableFuture.completedFuture(
+                    new Rejection(ErrorReason.SNAPSHOT_EXPIRED, "the snapshot is gone: it was closed; take a new one"));
+        } else if (!level.slots().contains(slots)) {
             return CompletableFuture.completedFuture(
                     new Rejection(
                             ErrorReason.BAD_SNAPSHOT,

@@ -72,7 +72,7 @@ class SnapshotServiceTest {
 
         assertHasEarlierState(snapshot);
         close(snapshot);
-        awaitGone(snapshot);
+        assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> get(snapshot, "k100"));
         assertRejected(ErrorReason.SNAPSHOT_EXPIRED, () -> scan(snapshot, ScanRequest.newBuilder()));
         close(snapshot);
     }

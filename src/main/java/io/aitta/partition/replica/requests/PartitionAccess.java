@@ -170,6 +170,9 @@ public interface PartitionAccess {
      */
     CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos);
 
+    /** Makes this node reject reads at a snapshot of a table, whose close is on its way to the replicas. */
+    default void closing(PartitionId anyOfTable, ByteString snapshot) {}
+
     /**
      * Asks a partition's primary for the state that it has just pinned, without any values. TOO_MANY_SNAPSHOTS if it has declined.
      *

@@ -173,7 +173,8 @@ class Table(Reader):
 
         timeout: the seconds after which a conflict raises ConflictError. By default the client's timeout.
         """
-        return await transact(Table(self._cluster, self.name, reading("strong", None)), function, timeout)
+        strong = Table(self._cluster, self.name, reading("strong", None))
+        return await transact(strong, strong.transaction, function, timeout)
 
     async def execute(self, *command: Data | float, request_id: str | None = None) -> Any:
         """Runs a Redis command, and returns its reply with the types of RESP3. An error reply raises RedisError."""

@@ -8,7 +8,7 @@ import math
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from .. import ops
 from .._arguments import Data, encode, encode_all, flag, integer, key_range, seconds
@@ -18,9 +18,7 @@ from ..errors import BatchError, ClosedError, ConflictError, LockLostError, Outc
 from ..v1 import kv_pb2 as kv
 from .lease import KeyLease
 from .lock import Lease
-
-if TYPE_CHECKING:
-    from .table import Table
+from .reader import Reader
 
 _Result = TypeVar("_Result")
 
@@ -33,14 +31,19 @@ _PAGE_GROWTH = 4
 _LARGEST_PAGE = 100_000
 
 
-async def transact(table: Table, function: Callable[[TransactionContext], Awaitable[_Result]], timeout: float | None) -> _Result:
-    """The table must have strong reads."""
+async def transact(
+    table: Reader,
+    commit: Callable[..., Awaitable[kv.TransactionResponse]],
+    function: Callable[[TransactionContext], Awaitable[_Result]],
+    timeout: float | None,
+) -> _Result:
+    """The table must have strong reads, and `commit` is its `Table.transaction`."""
     limit = table._cluster().timeout if timeout is None else seconds("timeout", timeout)
     if limit < 0:
         raise ValueError(f"timeout must not be negative, but is {timeout}")
     backoff, attempts = Backoff(limit, _FIRST_PAUSE, _LONGEST_PAUSE), 0
     while True:
-        transaction, attempts = TransactionContext(table), attempts + 1
+        transaction, attempts = TransactionContext(table, commit), attempts + 1
         try:
             result = await transaction._run(function)
         except (UnavailableError, ClosedError):
@@ -78,8 +81,9 @@ class TransactionContext:
     keys may contradict each other.
     """
 
-    def __init__(self, table: Table) -> None:
+    def __init__(self, table: Reader, commit: Callable[..., Awaitable[kv.TransactionResponse]]) -> None:
         self._table = table
+        self._send = commit
         self._has_ended = False
         self._writes = WriteBuffer()
         self._values: dict[bytes, kv.GetResponse | None] = {}
@@ -269,7 +273,7 @@ class TransactionContext:
         if not (operations := self._writes.operations()):
             return await self._validate()
         try:
-            return (await self._table.transaction(when=self._compares(), then=operations)).succeeded
+            return (await self._send(when=self._compares(), then=operations)).succeeded
         except OutcomeUnknownError as unknown:
             # The commit was repeated with this id until the timeout, and the application does not have the request.
             unknown.request_id = ""

@@ -31,10 +31,14 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     private final Supplier<T> result;
 
     private final Executor callbacks;
+
+    /** Whether the call changes nothing, so that its outcome is never unknown. */
+    private final boolean onlyReads;
     /** The threads that wait for the call. Such a thread completes this future itself, which saves a thread switch. */
     private final AtomicInteger waiters = new AtomicInteger();
 
-    private AittaFuture(CompletableFuture<?> call, Supplier<T> result, Executor callbacks) {
+    private AittaFuture(CompletableFuture<?> call, Supplier<T> result, Executor callbacks, boolean onlyReads) {
+        this.onlyReads = onlyReads;
         this.call = call;
         this.result = result;
         this.callbacks = callbacks;
@@ -42,7 +46,12 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
 
     /** Returns the future through which the application gets the outcome of a call. */
     static <T> AittaFuture<T> of(CompletableFuture<T> call, Executor callbacks) {
-        return new AittaFuture<>(call, call::join, callbacks).followCall();
+        return new AittaFuture<>(call, call::join, callbacks, false).followCall();
+    }
+
+    /** Like {@link #of}, for a call that changes nothing. */
+    static <T> AittaFuture<T> ofRead(CompletableFuture<T> call, Executor callbacks) {
+        return new AittaFuture<>(call, call::join, callbacks, true).followCall();
     }
 
     static <T> AittaFuture<T> completed(T response) {
@@ -58,7 +67,7 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
 
     /** @param convert runs where callbacks run, possibly twice. It may throw an {@link AittaException} */
     <U> AittaFuture<U> map(Function<T, U> convert) {
-        return new AittaFuture<>(call, () -> convert.apply(result.get()), callbacks).followCall();
+        return new AittaFuture<>(call, () -> convert.apply(result.get()), callbacks, onlyReads).followCall();
     }
 
     /** @param other starts the call that replaces this one if it fails for this reason. It runs on a client thread */
@@ -74,7 +83,7 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
                 });
         both.whenComplete((_, _) -> requireNonNull(current.get()).call.cancel(false));
         return new AittaFuture<>(
-                        both, () -> requireNonNull(current.get()).result.get(), callbacks)
+                        both, () -> requireNonNull(current.get()).result.get(), callbacks, onlyReads)
                 .followCall();
     }
 
@@ -102,8 +111,8 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     }
 
     /**
-     * Waits for the result. An interrupt aborts the wait but not the call: the outcome is unknown then, and the thread
-     * stays interrupted.
+     * Waits for the result. An interrupt aborts the wait but not the call, and the thread stays interrupted. A read then fails
+     * as {@link AittaException.Unavailable} with INTERRUPTED, and the outcome of any other call is unknown.
      *
      * @throws AittaException if the call did not succeed. It has the stack trace of the calling thread
      */
@@ -114,7 +123,10 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
             throw AittaException.of(e).withCurrentStack();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new OutcomeUnknown("interrupted while waiting for the response", e);
+            String message = "interrupted while waiting for the response";
+            throw onlyReads
+                    ? new AittaException.Unavailable(ErrorReason.INTERRUPTED, message, null, e)
+                    : new OutcomeUnknown(message, e);
         }
     }
 

@@ -75,6 +75,11 @@ public final class AittaTable extends TableReader {
         return new AittaTable(scope.withAcknowledgement(acknowledgement));
     }
 
+    /** Returns a view whose key operations wait for their results, as suits virtual threads. */
+    public BlockingTable blocking() {
+        return new BlockingTable(this);
+    }
+
     /** Returns a view of this table with text keys, and with values that this codec converts. */
     @Override
     public <V> TypedTable<String, V> typed(Codec<V> values) {

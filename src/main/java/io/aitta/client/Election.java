@@ -54,7 +54,7 @@ public final class Election {
         var timeout = scope.holdings().schedule(observer::timeOut, RetryingInvoker.nanos(scope.deadline()));
         leader.whenComplete((found, failure) -> timeout.cancel(false));
         observer.start();
-        return AittaFuture.of(leader, scope.calls().callbacks());
+        return AittaFuture.ofRead(leader, scope.calls().callbacks());
     }
 
     /**

@@ -118,7 +118,9 @@ final class RetryingInvoker {
             runOnFirstCall();
             attempts.next();
         }
-        return AittaFuture.of(attempts.result, callbacks);
+        return call.idempotency == IdempotencyLevel.NO_SIDE_EFFECTS
+                ? AittaFuture.ofRead(attempts.result, callbacks)
+                : AittaFuture.of(attempts.result, callbacks);
     }
 
     /**

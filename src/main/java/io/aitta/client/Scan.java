@@ -4,20 +4,25 @@ import com.google.protobuf.ByteString;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
+import java.util.Spliterator;
+import java.util.Spliterators;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import java.util.function.Function;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The entries of a scan: iterate over them, or {@link #subscribe}. The iterator buffers one page, and blocks for the
- * next when that is exhausted. Its methods throw {@link AittaException}, and may be called again afterwards. The
+ * The entries of a scan: use them in a for-each loop, as a {@link #stream}, as an iterator, or {@link #subscribe}. An iterator buffers one page, and blocks for the
+ * next when that is exhausted. Its methods throw {@link AittaException}, and may be called again afterwards. An
  * iterator is not thread-safe.
  *
  * <p>SCAN_EXPIRED means that the scan was too slow or a node was lost. {@linkplain ScanOptions#relaxed Relaxed} scans
  * continue in this case.
  */
-public final class Scan implements Iterator<ScanEntry>, Flow.Publisher<ScanEntry>, AutoCloseable {
+@SuppressWarnings("IterableAndIterator") // Each call of iterator() returns a new one.
+public final class Scan implements Iterator<ScanEntry>, Iterable<ScanEntry>, Flow.Publisher<ScanEntry>, AutoCloseable {
     private final TableReader table;
     private final KeyRange range;
     private final ScanOptions options;
@@ -33,6 +38,17 @@ public final class Scan implements Iterator<ScanEntry>, Flow.Publisher<ScanEntry
         this.options = options;
         this.callbacks = callbacks;
         this.left = options.limit();
+    }
+
+    /** Scans the range from its beginning, independently of this iterator. The result needs no closing. */
+    @Override
+    public Scan iterator() {
+        return new Scan(table, range, options, callbacks);
+    }
+
+    /** Like {@link #iterator}. The stream fetches each page only when it needs its first entry. */
+    public Stream<ScanEntry> stream() {
+        return StreamSupport.stream(Spliterators.spliteratorUnknownSize(iterator(), Spliterator.ORDERED), false);
     }
 
     @Override
@@ -73,7 +89,7 @@ public final class Scan implements Iterator<ScanEntry>, Flow.Publisher<ScanEntry
     }
 
     <T> void subscribe(Flow.Subscriber<? super T> subscriber, Function<ScanEntry, T> convert) {
-        PullSubscription.start(new Scan(table, range, options, callbacks).new Pages(), convert, subscriber, callbacks);
+        PullSubscription.start(iterator().new Pages(), convert, subscriber, callbacks);
     }
 
     /** Closes the iterator: it has no further entries. Subscriptions end when they are cancelled. */

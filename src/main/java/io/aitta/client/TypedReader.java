@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Flow;
+import java.util.stream.Stream;
 
 /** The reads of a {@link TypedTable}, which a {@link Snapshot} offers too. Thread-safe. */
 public sealed class TypedReader<K, V> permits TypedTable {
@@ -86,8 +87,22 @@ public sealed class TypedReader<K, V> permits TypedTable {
      * @throws IllegalArgumentException with {@link ScanOptions#keysOnly}
      */
     public Entries<K, V> scan(KeyRange range, ScanOptions options) {
-        Scan scan = table.scan(range, withValues(options));
+        return decoded(table.scan(range, withValues(options)));
+    }
+
+    @SuppressWarnings("IterableAndIterator") // Each call of iterator() returns a new one.
+    private Entries<K, V> decoded(Scan scan) {
         return new Entries<>() {
+            @Override
+            public Entries<K, V> iterator() {
+                return decoded(scan.iterator());
+            }
+
+            @Override
+            public Stream<Entry<K, V>> stream() {
+                return scan.stream().map(found -> entry(found));
+            }
+
             @Override
             public boolean hasNext() {
                 return scan.hasNext();

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Flow;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,7 +49,12 @@ public final class TypedTable<K, V> extends TypedReader<K, V> {
     public record Event<K, V>(Optional<K> key, Optional<V> value, Change change) {}
 
     /** The decoded entries of a {@link Scan}, which says how to iterate over them or subscribe to them. */
-    public interface Entries<K, V> extends Iterator<Entry<K, V>>, Flow.Publisher<Entry<K, V>>, AutoCloseable {
+    @SuppressWarnings("IterableAndIterator") // Each call of iterator() returns a new one.
+    public interface Entries<K, V>
+            extends Iterator<Entry<K, V>>, Iterable<Entry<K, V>>, Flow.Publisher<Entry<K, V>>, AutoCloseable {
+        /** See {@link Scan#stream}. */
+        Stream<Entry<K, V>> stream();
+
         @Override
         void close();
     }

@@ -56,7 +56,7 @@ class LostResponsesTest extends SingleNodeFixture {
         try {
             // On a slow machine, the response can overtake the wait.
             table.snapshot().close();
-        } catch (AittaException.OutcomeUnknown interrupted) {
+        } catch (AittaException.Unavailable interrupted) {
             assertThat(interrupted).hasMessageContaining("interrupted");
         }
         assertThat(Thread.interrupted()).isTrue();

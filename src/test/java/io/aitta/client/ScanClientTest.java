@@ -55,6 +55,40 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
+    void eachLoopAndStreamScansFromTheBeginningAndOnlyAsFarAsItReads() {
+        put("k", 35);
+        var scan = table.scan(KeyRange.all(), PAGES_OF_TEN);
+        var first = scan.next();
+
+        assertThat(scan.stream().limit(3)).hasSize(3).first().isEqualTo(first);
+        assertThat(scans()).hasSize(2);
+        int entries = 0;
+        for (ScanEntry _ : scan) {
+            entries++;
+        }
+        assertThat(entries).isEqualTo(35);
+    }
+
+    @Test
+    void anInterruptedReadIsNoUnknownOutcomeButAWriteIs() {
+        var blocking = table.blocking();
+        blocking.set("k", "v");
+        assertThat(blocking.get("k").orElseThrow().utf8()).isEqualTo("v");
+        proxy.hangOn(request -> true);
+
+        try {
+            Thread.currentThread().interrupt();
+            assertThatThrownBy(() -> blocking.get("k"))
+                    .isInstanceOfSatisfying(
+                            AittaException.Unavailable.class,
+                            error -> assertThat(error.reason()).isEqualTo(ErrorReason.INTERRUPTED));
+            assertThatThrownBy(() -> blocking.delete("k")).isInstanceOf(AittaException.OutcomeUnknown.class);
+        } finally {
+            assertThat(Thread.interrupted()).isTrue();
+        }
+    }
+
+    @Test
     void aLimitAndAPageSizeAreKept() {
         put("k", 35);
         assertThat(keys(KeyRange.all(), ScanOptions.DEFAULT.limit(17).pageSize(5)))

@@ -76,9 +76,9 @@ class SnapshotClientTest extends SingleNodeFixture {
                             .multiGet(List.of("a", "b"))
                             .await())
                     .isEqualTo(Map.of("a", "1", "b", "2"));
-            assertThat(snapshot.scan(
-                            KeyRange.all(), ScanOptions.DEFAULT.reverse().pageSize(1)))
-                    .toIterable()
+            assertThat(snapshot
+                            .scan(KeyRange.all(), ScanOptions.DEFAULT.reverse().pageSize(1))
+                            .stream())
                     .extracting(entry -> entry.value().utf8())
                     .containsExactly("3", "2", "1");
             assertThat(table.atSnapshot(snapshot.id())

@@ -160,8 +160,7 @@ class TransactOperationsTest extends SingleNodeFixture {
                     .map(TransactOperationsTest::describe)
                     .isEqualTo(expected);
         });
-        assertThat(table.scan(KeyRange.all(), ScanOptions.DEFAULT.ordered()))
-                .toIterable()
+        assertThat(table.scan(KeyRange.all(), ScanOptions.DEFAULT.ordered()).stream())
                 .map(TransactOperationsTest::describe)
                 .isEqualTo(expected);
     }

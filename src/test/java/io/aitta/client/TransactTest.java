@@ -296,8 +296,7 @@ class TransactTest extends SingleNodeFixture {
                 done.get();
             }
         }
-        assertThat(sharded.scan(DIRECTORY, ScanOptions.DEFAULT))
-                .toIterable()
+        assertThat(sharded.scan(DIRECTORY, ScanOptions.DEFAULT).stream())
                 .extracting(entry -> Integer.parseInt(entry.value().utf8()))
                 .containsExactlyInAnyOrderElementsOf(
                         IntStream.range(0, 12).boxed().toList());

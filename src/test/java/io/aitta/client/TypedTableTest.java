@@ -63,6 +63,8 @@ class TypedTableTest extends SingleNodeFixture {
             var scan = users.scan(KeyRange.all(), ScanOptions.DEFAULT.ordered());
             assertThat(Collector.of(scan).request(1).items.take().value()).isEqualTo(ANN);
             assertThat(List.of(scan.next().key(), scan.next().key())).containsExactly("ann", "bob");
+            assertThat(scan.stream()).map(TypedTable.Entry::value).containsExactly(ANN, BOB);
+            assertThat(scan.iterator().next().key()).isEqualTo("ann");
 
             users.delete("ann").await();
             var events = Collector.of(users.events(feed)).request(2).items;

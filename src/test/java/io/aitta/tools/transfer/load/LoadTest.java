@@ -327,7 +327,7 @@ class LoadTest extends SingleNodeFixture {
         assertThat(redis.run("FT._LIST")).hasToString("[index]");
         assertThat(table.get("key-1").await().orElseThrow().version()).isGreaterThan(version);
         try (var scan = table.scan(KeyRange.all(), ScanOptions.DEFAULT.ordered().keysOnly())) {
-            assertThat(scan).toIterable().hasSize(1_000);
+            assertThat(scan.stream()).hasSize(1_000);
         }
     }
 

@@ -2,7 +2,6 @@ package io.aitta.api.scan;
 
 import com.google.common.collect.ImmutableSet;
 import com.google.common.collect.Lists;
-import com.google.common.collect.Streams;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -197,11 +196,10 @@ public final class SnapshotService {
                         .setPartition(pinned.partition().partition())
                         .setIndex(pinned.reply().index())
                         .build());
-        var parts = Streams.mapWithIndex(
-                        entries.stream(),
-                        (entry, i) -> outcome.hasParts()
-                                ? CompletableFuture.completedFuture(partOf(entry, outcome.getParts(), (int) i))
-                                : askForPart(table, name, entry, call))
+        var parts = IntStream.range(0, entries.size())
+                .mapToObj(i -> outcome.hasParts()
+                        ? CompletableFuture.completedFuture(partOf(entries.get(i), outcome.getParts(), i))
+                        : askForPart(table, name, entries.get(i), call))
                 .toList();
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
                 .thenApply(all -> snapshotOf(
